@@ -20,7 +20,7 @@ func newAgentStatusCommand() *cobra.Command {
 		Short: "Show the agent's status and imports (run on the agent's host)",
 		Long: `Shows the agent's connection to the federation, whether it is publishing, and the age of the data imported from each
 cluster. Data older than 5 minutes is stale, and traffic prefers clusters with fresh data. Services that disappeared in
-a mass removal are retained for 30 s and listed as held. Problems that the agent reports for its site are listed last.`,
+a mass removal are retained for 30 s and listed as held. The problems that the agent reports are listed last.`,
 		Example: "  hanse agent status\n  hanse agent status --services\n  hanse agent status -o json",
 		Args:    command.NoArgs,
 	}

@@ -16,9 +16,10 @@ func newAgentBackupCommand() *cobra.Command {
 	var agentDir string
 	var force bool
 	cmd := &cobra.Command{
-		Use: "backup FILE", Short: "Save a backup of a VM site's running agent (run on the agent's host)",
-		Long: `Writes the agent's data directory as a tar file compressed with gzip. It contains the keys of the site's CA: keep it secret,
-and on another machine. From then on, 'hanse check' reports when the last backup could no longer restore the site.
+		Use: "backup FILE", Short: "Save a backup of a VM cluster's running agent (run on the agent's host)",
+		Long: `Writes the agent's data directory as a tar file compressed with gzip. It contains the keys of the
+cluster's CA: keep it secret, and on another machine. From then on, 'hanse check' reports when the last backup could no
+longer restore the cluster.
 
 To restore it, stop the agent, move its data directory away, and unpack the file in that directory's parent.`,
 		Example: "  hanse agent backup agent.tar.gz\n  hanse agent backup - > agent.tar.gz",
@@ -51,7 +52,8 @@ func backUpAgent(cmd *cobra.Command, agentDir, path string, force bool) error {
 		return fmt.Errorf("the backup is complete, but the agent has not recorded it, so 'hanse check' may not judge it: %w", err)
 	}
 	if path != standardOutput {
-		fmt.Fprintf(cmd.OutOrStdout(), "saved %s; it contains the keys of the site's CA: keep it secret, and on another machine\n", path)
+		fmt.Fprintf(cmd.OutOrStdout(),
+			"saved %s; it contains the keys of the cluster's CA: keep it secret, and on another machine\n", path)
 	}
 	return nil
 }

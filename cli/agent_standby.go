@@ -18,9 +18,9 @@ func newTokenStandbyCommand() *cobra.Command {
 	var out output.Output
 	var agentDir string
 	cmd := &cobra.Command{
-		Use: "standby", Short: "Create a token for a VM site's standby agent (run on the active agent's host)",
-		Long: `The token is valid for one hour and one use. Its holder gets the keys of the site's CA, and replaces the present standby.
-Creating another token ends this one.`,
+		Use: "standby", Short: "Create a token for a VM cluster's standby agent (run on the active agent's host)",
+		Long: `The token is valid for one hour and one use. Its holder gets the keys of the cluster's CA, and replaces
+the present standby. Creating another token ends this one.`,
 		Example: "  hanse token create standby", Args: command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := out.CheckShownOnce(); err != nil {
@@ -31,7 +31,7 @@ Creating another token ends this one.`,
 				return err
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(),
-				"standby token, valid for one hour; it gives access to the site's CA and is shown only once\n"+
+				"standby token, valid for one hour; it gives access to the cluster's CA and is shown only once\n"+
 					"use it with: hanse agent --standby --token TOKEN --cluster NAME, and this agent's other settings")
 			return out.Print(cmd, made, func(w io.Writer) { fmt.Fprintln(w, made.Text) })
 		},
@@ -45,7 +45,7 @@ func newAgentPromoteCommand() *cobra.Command {
 	var agentDir string
 	var req site.Promotion
 	cmd := &cobra.Command{
-		Use: "promote", Short: "Make a VM site's standby agent the active one (run on the standby's host)",
+		Use: "promote", Short: "Make a VM cluster's standby agent the active one (run on the standby's host)",
 		Long: `A current standby takes over by itself when the active agent fails; promote it before maintenance. The other agent becomes
 its standby. A majority of nodes must be reachable.
 
@@ -68,15 +68,16 @@ all workload tokens expire, and revocations are recovered from the federation.`,
 func newAgentRemoveStandbyCommand() *cobra.Command {
 	var agentDir string
 	cmd := &cobra.Command{
-		Use: "remove-standby", Short: "Remove a VM site's standby agent (run on the active agent's host)",
-		Long: `The standby gets no further changes and cannot take over. Its data directory still contains the keys of the site's CA
-and of the agent: delete it, or rotate both.`,
+		Use: "remove-standby", Short: "Remove a VM cluster's standby agent (run on the active agent's host)",
+		Long: `The standby gets no further changes and cannot take over. Its data directory still contains the keys of
+the cluster's CA and of the agent: delete it, or rotate both.`,
 		Example: "  hanse agent remove-standby", Args: command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := client.CallAdmin(cmd.Context(), "agent", agentDir, http.MethodDelete, "/v1/standby", nil, nil); err != nil {
 				return err
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "the site has no standby agent; delete the data directory of the former one")
+			fmt.Fprintln(cmd.OutOrStdout(),
+				"the cluster has no standby agent; delete the data directory of the former one")
 			return nil
 		},
 	}

@@ -27,7 +27,7 @@ Token holders trust only the root CA. The root signs the first node's CA, and ea
 it admits. When such a chain gets too long or is about to expire, 'hanse check' asks you to run 'hanse ca renew', which
 requires the root key. So does replacing the root, which expires ten years after 'hanse server init'.
 
-Kubernetes clusters and VM sites have their own CAs. 'hanse ca request' and 'hanse ca install' make one an intermediate
+Kubernetes and VM clusters have their own CAs. 'hanse ca request' and 'hanse ca install' make one an intermediate
 of your own CA. See also 'hanse keys rotate ca' and 'hanse trust'.`,
 	}
 	cmd.AddCommand(newCAListCommand(opts), newCARenewCommand(opts), newCARequestCommand(opts), newCAInstallCommand(opts))

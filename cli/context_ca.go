@@ -37,7 +37,7 @@ func newContextCACommand(opts *client.Options) *cobra.Command {
 		Use: "ca", Short: "Print the root certificate for REST API clients such as curl and Terraform",
 		Long: `Prints the federation's root certificate in PEM format, for use as a CA file. The certificate is verified against the
 pin in your credential or context, so it is safe to distribute. -o json also includes the pin and the addresses of all
-nodes. Do not add it to a browser or a system trust store: every node could then impersonate any web site.
+nodes. Do not add it to a browser or a system trust store: every node could then impersonate any website.
 
 Clients send the token as 'Authorization: Bearer TOKEN'. Every node serves the API documentation at /docs and
 /openapi.json.`,

@@ -43,7 +43,7 @@ func newDrainCommand() *cobra.Command {
 		Use:   "drain",
 		Short: "Take a workload or gateway out of rotation; in-flight requests complete",
 		Long: `Sends new requests elsewhere, without failing any. A workload's Envoy tells its HTTP clients to reconnect (GOAWAY). For
-a gateway, the site notifies the other clusters first, and the gateway keeps forwarding whatever still arrives. TCP
+a gateway, the agent notifies the other clusters first, and the gateway keeps forwarding whatever still arrives. TCP
 connections stay open until either side closes them. If no other endpoint is available, requests still come here.
 
 A drain persists across proxy restarts until 'hanse proxy undrain'. With --wait, the command returns once nothing has

@@ -24,7 +24,7 @@ The output starts with where requests go now and, if something blocks them, how 
               the servers may present and, if you specify a port, its rate limits.
   ENDPOINTS   The endpoints configured in the proxy's Envoy. Requests go to the first priority, split by group
               weight; a later priority is used only when the earlier ones are down. The reasons are listed
-              under each: readiness, this site's probes, other sites' probes, drains, the failover order, and
+              under each: readiness, this cluster's probes, other clusters' probes, drains, the failover order, and
               capacity that is ramping up.
   WHAT IF     What would change if a single condition were different.
   IN FORCE    Whether the proxy's Envoy has acknowledged this configuration.`
@@ -43,7 +43,7 @@ it follows a GET request through the cluster's ingress to each backend.
 
 FOUND BY HANSE CHECK lists the findings that affect these requests; run 'hanse check' for their remedies.
 
-If the federation is unreachable, query the site's agent directly with 'hanse agent explain'.`,
+If the federation is unreachable, query the cluster's agent directly with 'hanse agent explain'.`,
 		Example: "  hanse explain eu/web-1 shop/payments\n  hanse explain eu shop/payments:http -o json\n  hanse explain eu https://shop.example.org/cart",
 		Args:    twoArgs("the client as CLUSTER or CLUSTER/PROXY, and the service as NAMESPACE/NAME[:PORT] or a URL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -84,9 +84,9 @@ func newAgentExplainCommand() *cobra.Command {
 	var agentDir string
 	cmd := &cobra.Command{
 		Use:   "explain [PROXY] NAMESPACE/NAME[:PORT]",
-		Short: "Explain how this site's requests to a service are routed (run on the agent's host)",
-		Long: `Explains how requests to a service are routed, as seen by this site's agent. It works even if the federation is
-unreachable. PROXY selects the client workload's proxy; omit it for any client in the site.
+		Short: "Explain how this cluster's requests to a service are routed (run on the agent's host)",
+		Long: `Explains how requests to a service are routed, as seen by this cluster's agent. It works even if the
+federation is unreachable. PROXY selects the client workload's proxy; omit it for any client in the cluster.
 ` + explainLong,
 		Example: "  hanse agent explain web-1 shop/payments\n  hanse agent explain shop/payments:http -o json",
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -27,10 +27,10 @@ empty data directory.`
 func newClusterCommand(opts *client.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
-		Short: "Manage member clusters and sites",
+		Short: "Manage member clusters",
 		Long: `To add a Kubernetes cluster, rerun 'hanse install' with its context if that created the
-federation, and otherwise run 'hanse cluster join'. To remove one, run 'hanse uninstall', or 'hanse leave' for a VM site
-or a cluster that is gone.`,
+federation, and otherwise run 'hanse cluster join'. To remove one, run 'hanse uninstall', or 'hanse leave' for a VM
+cluster or a cluster that is gone.`,
 	}
 	cmd.AddCommand(
 		listCommand(opts, "clusters", "List the member clusters", "  hanse cluster list\n  hanse cluster list --watch"),

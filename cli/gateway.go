@@ -18,8 +18,8 @@ import (
 func NewGatewayCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "gateway",
-		Short: "Inspect other clusters' gateways from this site (run on the agent's host)",
-		Long: `A site's agent probes the gateways of every cluster that it imports services from, over mTLS. Its own
+		Short: "Inspect other clusters' gateways from this one (run on the agent's host)",
+		Long: `An agent probes the gateways of every cluster that it imports services from, over mTLS. Its own
 result determines whether a gateway gets traffic. If another cluster's agent disagrees, it probes more often. Until it
 has its own result, it follows the other agents, if at least two agree.
 
@@ -36,12 +36,12 @@ func newGatewayListCommand() *cobra.Command {
 		Long: `Columns:
 
   REACHABLE          Determines whether the gateway gets traffic: good, bad, or unknown (treated as good).
-                     "out of rotation": its own site has drained it or found it not ready. It is used only if
+                     "out of rotation": its own cluster has drained it or found it not ready. It is used only if
                      no other gateway is good.
                      "degraded path": the path has much higher latency or loses packets. Traffic prefers other
                      clusters until 30 s after it recovers.
-                     "unused": this site sends no traffic there, and probes it minutes apart while it is good.
-  OWN PROBES         The result of this site's probes.
+                     "unused": this cluster sends no traffic there, and probes it minutes apart while it is good.
+  OWN PROBES         The result of this cluster's probes.
   ROUND TRIP         The time taken to open the last TCP connection.
   GOOD FOR, BAD FOR  The other clusters that use the gateway, by their result, while one of them reports a failure.
 

@@ -43,10 +43,10 @@ func leaveCommand(opts *client.Options, d *deleteOptions) *cobra.Command {
 	cmd := deleteOne(opts, d, model.KindCluster)
 	d.bindCheck(cmd)
 	d.bindWait(cmd)
-	cmd.Short = "Remove a VM site, or a cluster that is gone or compromised, from the federation"
-	cmd.Long = `Ends a membership, and changes nothing in the cluster or site. For a Kubernetes cluster that you
+	cmd.Short = "Remove a VM cluster, or any that is gone or compromised, from the federation"
+	cmd.Long = `Ends a membership, and changes nothing in the cluster. For a Kubernetes cluster that you
 can still reach, run 'hanse uninstall' instead, which does both. If a cluster is gone together with a federation
-node of 'hanse install', run 'hanse recover --lost', which also removes that node.
+node of 'hanse install', run 'hanse install --lost', which also removes that node.
 
 Takes effect immediately: the other clusters stop sending traffic to the cluster's services and reject its certificates,
 and its agent is denied access. Traffic within the cluster is not affected.

@@ -21,7 +21,7 @@ func newResolveCommand(opts *client.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "resolve GLOBALNAME", Short: "Show the DNS answer for a GlobalName, and why",
 		Long: `Lists the ingress addresses of a GlobalName, and why each is in the answer or not. It asks the agents, which feed the
-name servers and external-dns. Sites that agree share a table.`,
+name servers and external-dns. Clusters that agree share a table.`,
 		Example:           "  hanse resolve shop\n  hanse resolve shop -o json",
 		Args:              command.OneArg("the GlobalName's name"),
 		ValidArgsFunction: completeNames(opts, string(policy.KindGlobalName)),

@@ -30,7 +30,7 @@ columns:
 
   FEED AGE  Time since the cluster's agent last confirmed its published data: normally 1 to 2 s. After 10 s it
             is reported as a problem. After 5 minutes the feed is stale, and traffic prefers other clusters.
-  RECORDS   Published records: one per service, and a few for the site itself.
+  RECORDS   Published records: one per service, and a few for the cluster itself.
   PROXIES   Proxies that follow their agent's configuration, out of all registered proxies.
   VERSION   Version of the published data. The first number increases when the agent republishes everything
             (after a start, a reconnect or confirmed removals), the second with each change.

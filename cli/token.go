@@ -20,8 +20,8 @@ func newTokenCommand(opts *client.Options) *cobra.Command {
 		Use:   "token",
 		Short: "Manage tokens for clusters, nodes, operators and workloads",
 		Long: `A token is a short-lived secret with a single purpose: joining under one cluster name, adding one federation node,
-operating the federation, or enrolling workloads of one service account at one site. It is shown only once, and only its
-hash is stored. A join token is bound to the first key that uses it, so only the same agent can repeat the join.
+operating the federation, or enrolling workloads of one service account in one cluster. It is shown only once, and only
+its hash is stored. A join token is bound to the first key that uses it, so only the same agent can repeat the join.
 
 A token expires and is revoked with the credential that created it, unless you pass --independent.`,
 	}
@@ -48,7 +48,7 @@ func newTokenClusterCommand(opts *client.Options) *cobra.Command {
 	var ttl time.Duration
 	cmd := &cobra.Command{
 		Use:   "cluster [NAME]",
-		Short: "Create a join token for a cluster or site",
+		Short: "Create a join token for a cluster",
 		Example: `  hanse token create cluster eu --export shop,bank --cluster-label env=prod
   hanse token create cluster --prefix edge- --export '*' --ttl 24h`,
 		Args: func(cmd *cobra.Command, args []string) error {

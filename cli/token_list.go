@@ -15,9 +15,9 @@ import (
 
 func newTokenListCommand(opts *client.Options) *cobra.Command {
 	cmd := listCommand(opts, "tokens", "List tokens, without their secrets", "  hanse token list\n  hanse token list -o wide\n  hanse token list --workloads -o json")
-	cmd.Long = `Lists the federation's tokens, followed by the workload tokens of all sites. Output formats other than tables contain a
-single list: the federation's tokens, or with --workloads the workload tokens. With --data-dir, the command queries one
-agent's admin socket, which works without the federation.`
+	cmd.Long = `Lists the federation's tokens, followed by the workload tokens of all clusters. Output formats other
+than tables contain a single list: the federation's tokens, or with --workloads the workload tokens. With --data-dir,
+the command queries one agent's admin socket, which works without the federation.`
 	var only bool
 	var site agentSocket
 	cmd.Flags().BoolVar(&only, "workloads", false, "list only workload tokens")

@@ -23,9 +23,9 @@ func newTokenWorkloadCommand() *cobra.Command {
 	var ttl time.Duration
 	cmd := &cobra.Command{
 		Use:   "workload",
-		Short: "Create a token for a VM site's workloads or gateways (run on the agent's host)",
-		Long: `The site's agent creates workload tokens through its admin socket, even if the federation is unreachable. The token
-determines the holder's namespace and service account, and the services that it may register.`,
+		Short: "Create a token for a VM cluster's workloads or gateways (run on the agent's host)",
+		Long: `The cluster's agent creates workload tokens through its admin socket, even if the federation is
+unreachable. The token determines the holder's namespace and service account, and the services that it may register.`,
 		Example: `  hanse token create workload --namespace shop --service-account cart --service cart
   hanse token create workload --gateway
   hanse token create workload --ingress shop/public`,

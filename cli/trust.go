@@ -23,11 +23,11 @@ import (
 func NewTrustCommand(opts *client.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trust",
-		Short: "Manage the trust domains that a site accepts (run on the agent's host), and export bundles",
-		Long: `A site stores a trust bundle for each member: the root certificates that verify the member's workloads. It accepts a new
-bundle automatically only if the previous one signed it. The first bundle is accepted once two federation nodes present
-the same one ("introduced"), or from a single node if the federation has only one ("sole"). To verify a bundle, compare
-the root fingerprints from 'hanse trust list' in both clusters out of band.
+		Short: "Manage the trust domains that a cluster accepts (run on the agent's host), and export bundles",
+		Long: `An agent stores a trust bundle for each member: the root certificates that verify the member's workloads.
+It accepts a new bundle automatically only if the previous one signed it. The first bundle is accepted once two
+federation nodes present the same one ("introduced"), or from a single node if the federation has only one ("sole"). To
+verify a bundle, compare the root fingerprints from 'hanse trust list' in both clusters out of band.
 
 If a member's CA is lost or compromised, its new bundle is rejected until you run 'hanse trust accept' in each cluster
 that imports from it. Until then neither CA is accepted, because a bundle is valid only for the membership under which
@@ -40,9 +40,11 @@ it was published.`,
 
 func newTrustListCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Short: "List the trust domains whose certificates the site accepts, and why",
-		Long: `Lists the trust domains whose certificates the site's proxies accept. -o json prints an array, unlike 'hanse get', which
-prints an object with "items".`,
+		Use: "list", Short: "List the trust domains whose certificates the cluster accepts, and why",
+		Long: `Lists the trust domains whose certificates the cluster's proxies accept. -o json prints an array, unlike
+'hanse get', which prints an object with "items".
+
+BELIEVED is "direct" ("pinned" in -o json) for the cluster's own CA, and for one that an operator has accepted.`,
 		Example: "  hanse trust list\n  hanse trust list -o json", Args: command.NoArgs,
 	}
 	return showFromAgent(cmd, "/v1/bundles", bundleNames, printBelieved)
@@ -59,6 +61,10 @@ func bundleNames(held []site.BelievedBundle) []string {
 func printBelieved(w io.Writer, held []site.BelievedBundle) {
 	output.Row(w, "TRUST DOMAIN", "SEQUENCE", "BELIEVED", "ROOTS (SHA-256)")
 	for _, b := range held {
+		// The JSON keeps its released value, but a pin is only a fingerprint for the first contact.
+		if b.Belief == "pinned" {
+			b.Belief = "direct"
+		}
 		if b.Foreign != nil {
 			b.Belief += " (" + explain.ForeignText(*b.Foreign) + ")"
 		}
@@ -115,8 +121,8 @@ func newTrustForgetCommand() *cobra.Command {
 Traffic to and from that member stops until two federation nodes have presented the same new bundle, which takes a
 second or two.
 
-The command waits for the site's proxies. If one of them may still accept the forgotten CA, it names that one and exits
-with 7.`,
+The command waits for the cluster's proxies. If one of them may still accept the forgotten CA, it names that one and
+exits with 7.`,
 		Example: "  hanse trust forget eu-west.example.org",
 		Args:    command.OneArg("the trust domain, see 'hanse trust list'"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -41,7 +41,7 @@ After 'hanse login', the URL has your own identity and roles instead, unless you
 any role, and lasts as long as the provider's ID token.
 
 Your browser warns about the certificate unless the nodes have your own (--rest-cert) for the URL's host; choose the
-host with --server. Do not add the federation's root to a browser: every node could then impersonate any web site.`,
+host with --server. Do not add the federation's root to a browser: every node could then impersonate any website.`,
 		Example:    "  hanse ui\n  hanse ui --role operator --ttl 8h",
 		SuggestFor: []string{"dashboard", "web", "console", "page"},
 		Args:       command.NoArgs,

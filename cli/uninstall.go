@@ -19,7 +19,7 @@ func newUninstallCommand(opts *client.Options) *cobra.Command {
 		Short: "Remove Kubernetes clusters from the federation, and Hanse from them",
 		Long: `Deletes Hanse from the clusters, whether 'hanse install' or 'hanse cluster join' installed it. If Helm
 did, run 'helm uninstall' first. The command asks first, unless you pass --yes, and is safe to rerun after an
-interruption. For a VM site, or a cluster that is gone, run 'hanse leave'.
+interruption. For a VM cluster, or any that is gone, run 'hanse leave'.
 
 Each cluster's CA signs its own retirement, so the other clusters accept its new CA if it joins again. A cluster of
 'hanse cluster join' or Helm remains a member if you have no operator credential for its federation; a note says so.

@@ -15,9 +15,9 @@ import (
 func newServiceVIPsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "vips",
-		Short: "List the virtual IPs of a site's services (run on the agent's host)",
-		Long: `Each site assigns a stable virtual IP to every service that it knows. Proxies started with --vips listen on it, on the
-service's ports from 1024 up. -o json prints an object that maps service names to addresses.`,
+		Short: "List the virtual IPs of a cluster's services (run on the agent's host)",
+		Long: `Each agent assigns a stable virtual IP to every service that it knows. Proxies started with --vips listen
+on it, on the service's ports from 1024 up. -o json prints an object that maps service names to addresses.`,
 		Example: "  hanse service vips\n  hanse service vips -o json", Args: command.NoArgs,
 	}
 	return showFromAgent(cmd, "/v1/vips", func(vips map[string]string) []string { return slices.Sorted(maps.Keys(vips)) }, printVIPs)

@@ -30,7 +30,8 @@ when that proxy stops (see 'hanse proxy drain').
 Also use this command to remove a workload that 'hanse check' reports as workload-lost, if its machine is permanently
 gone.`
 	cmd.AddCommand(
-		listCommand(opts, "workloads", "List the workloads of all sites", "  hanse workload list\n  hanse workload list --where cluster=eu"),
+		listCommand(opts, "workloads", "List the workloads of all clusters",
+			"  hanse workload list\n  hanse workload list --where cluster=eu"),
 		newWorkloadRegisterCommand(opts), remove, newWorkloadRevokeCommand(opts),
 	)
 	return cmd
@@ -51,11 +52,11 @@ func newWorkloadRegisterCommand(opts *client.Options) *cobra.Command {
 		Use:   "register CLUSTER/NAME",
 		Short: "Register or update a workload that has no proxy",
 		Long: `Registers a workload that does not run 'hanse proxy', such as an appliance or an externally managed machine. It needs an
-Envoy, or another server that accepts mTLS at --address and --inbound-port, with a certificate from the site's CA for
+Envoy, or another server that accepts mTLS at --address and --inbound-port, with a certificate from the cluster's CA for
 its namespace and service account. It is not health-checked: it is considered ready until it is drained (--drain) or
 deregistered.
 
-The site's agent must allow such registrations for the namespace (hanse agent --api-workloads). If a proxy later
+The cluster's agent must allow such registrations for the namespace (hanse agent --api-workloads). If a proxy later
 connects under the same name, it takes over the workload. Specify the full registration each time, because omitted
 settings revert to their defaults.`,
 		Example: `  hanse workload register eu/ledger-1 --namespace shop --service ledger --address 10.0.0.9 --inbound-port 15006 --port name=http,number=80,protocol=http
@@ -69,9 +70,10 @@ settings revert to their defaults.`,
 	f.StringVar(&r.ServiceAccount, "service-account", "", "service account in the workload's certificate (default: default)")
 	f.StringVar(&r.Service, "service", "", "service that the workload belongs to")
 	f.StringArrayVar(&o.ports, "port", nil, "a port of the service: name=NAME,number=N,protocol=http|http2|grpc|tcp,target=HOST:PORT (repeatable)")
-	f.StringVar(&r.Address, "address", "", "IP address at which the site's Envoys and gateways reach the workload")
+	f.StringVar(&r.Address, "address", "", "IP address at which the cluster's Envoys and gateways reach the workload")
 	f.Uint16Var(&r.InboundPort, "inbound-port", 7721, "port on which the workload accepts mTLS")
-	f.StringVar(&o.locality, "locality", "", "locality of the workload: REGION or REGION/ZONE (default: the site's region)")
+	f.StringVar(&o.locality, "locality", "",
+		"locality of the workload: REGION or REGION/ZONE (default: the cluster's region)")
 	f.BoolVar(&r.Export, "export", false, "export the service to other clusters, subject to the export rules")
 	f.BoolVar(&r.Draining, "drain", false, "send no new requests to the workload")
 	f.BoolVar(&o.dryRun, "dry-run", false, "validate only; do not change anything")

@@ -136,7 +136,7 @@ func (r *revoker) send(cmd *cobra.Command, opts *client.Options, req rest.NewRev
 	params := &restapi.RevokeWorkloadsParams{DryRun: dryRun}
 	err = client.Into(&done)(c.API().RevokeWorkloadsWithBody(cmd.Context(), params, client.JSON, client.Body(req)))
 	if process.CodeOf(err) == process.ExitUnavailable {
-		err = fmt.Errorf("%w; without the federation, run this command with --data-dir where the site's agent runs", err)
+		err = fmt.Errorf("%w; without the federation, run this command with --data-dir where the agent runs", err)
 	}
 	return done, err
 }

@@ -156,7 +156,7 @@ func (c *Core) newClient(ctx context.Context) (*enroll.Client, error) {
 		},
 		OnAway: func(err error) {
 			const effect = " is unreachable, so it learns of no change in the workload's health: "
-			c.SetProblem("agent", "the site's agent at "+c.cfg.Agent+effect+err.Error())
+			c.SetProblem("agent", "the cluster's agent at "+c.cfg.Agent+effect+err.Error())
 		},
 		OnAgents:   c.storeAgents,
 		OnRejected: func(err error) { c.SetUnready("registration", "the agent rejected this proxy: "+err.Error()) },

@@ -2959,7 +2959,7 @@ type CreatedToken struct {
 
 // CreatedWorkloadToken defines model for CreatedWorkloadToken.
 type CreatedWorkloadToken struct {
-	// Cluster The site whose agent issued the token
+	// Cluster The cluster whose agent issued the token
 	Cluster   string    `json:"cluster"`
 	CreatedAt time.Time `json:"createdAt"`
 
@@ -3134,18 +3134,18 @@ type EnrolmentRuleKind string
 type EnrolmentRuleSpec struct {
 	Certificate EnrolmentCertificate `json:"certificate,omitempty"`
 
-	// Cluster The site at which the machines enroll
+	// Cluster The cluster in which the machines enroll
 	//
 	// Example: eu
 	Cluster string       `json:"cluster"`
 	Jwt     EnrolmentJWT `json:"jwt,omitempty"`
 
-	// MaxMachines The most machines that the agent remembers for this rule. At the limit, a new machine replaces one that has left. Default 5000, half of a site's limit
+	// MaxMachines The most machines that the agent remembers for this rule. At the limit, a new machine replaces one that has left. Default 5000, half of a cluster's limit
 	//
 	// Example: 500
 	MaxMachines int64 `json:"maxMachines,omitempty"`
 
-	// Namespace The machines' namespace. The site's agent must list it in --enrolment-namespaces
+	// Namespace The machines' namespace. The cluster's agent must list it in --enrolment-namespaces
 	//
 	// Example: shop
 	Namespace string `json:"namespace"`
@@ -5385,7 +5385,7 @@ type NewOperatorCertificate struct {
 
 // NewRevocation defines model for NewRevocation.
 type NewRevocation struct {
-	// Cluster The site. Required with workload; without it, all sites are searched for the token
+	// Cluster The cluster. Required with workload; without it, all clusters are searched for the token
 	//
 	// Example: eu
 	Cluster string `json:"cluster,omitempty"`
@@ -5393,7 +5393,7 @@ type NewRevocation struct {
 	// Enrolled With token: also revoke every workload that it has enrolled
 	Enrolled bool `json:"enrolled,omitempty"`
 
-	// Force With workload: revoke the name even if the site's agent has no record of it
+	// Force With workload: revoke the name even if the cluster's agent has no record of it
 	Force bool `json:"force,omitempty"`
 
 	// Token The ID of the workload token to revoke
@@ -5457,7 +5457,7 @@ type NewTokenRole string
 
 // NewWorkloadToken defines model for NewWorkloadToken.
 type NewWorkloadToken struct {
-	// Cluster The machine's site
+	// Cluster The machine's cluster
 	//
 	// Example: eu
 	Cluster string `json:"cluster"`
@@ -5465,7 +5465,7 @@ type NewWorkloadToken struct {
 	// Independent Lets the token outlast the client's credential. By default it expires and is revoked with it
 	Independent bool `json:"independent,omitempty"`
 
-	// Namespace The workload's namespace. The site's agent must list it in --enrolment-namespaces
+	// Namespace The workload's namespace. The cluster's agent must list it in --enrolment-namespaces
 	//
 	// Example: shop
 	Namespace string `json:"namespace"`
@@ -6129,7 +6129,7 @@ type Registration struct {
 	// Ports The service's ports
 	Ports []RegistrationPort `json:"ports"`
 
-	// Region The workload's region. Defaults to the site's region
+	// Region The workload's region. Defaults to the cluster's region
 	//
 	// Example: eu
 	Region string `json:"region,omitempty"`
@@ -6297,7 +6297,7 @@ type Revoked struct {
 	// DryRun Whether this was a dry run that changed nothing
 	DryRun bool `json:"dryRun,omitempty"`
 
-	// Number The version of the site's revocation list
+	// Number The version of the cluster's revocation list
 	Number int64 `json:"number,omitempty"`
 
 	// Pending The clusters, and the proxies as CLUSTER/NAME, that may still serve the revoked workloads. Repeat the request to check again
@@ -6754,7 +6754,7 @@ type SiteResolution struct {
 	Addresses []GlobalAddress `json:"addresses,omitempty"`
 	Cluster   string          `json:"cluster"`
 
-	// Problem Why the site's answer is not known
+	// Problem Why the cluster's answer is not known
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -6772,7 +6772,7 @@ type SiteStatus struct {
 	Held       []string `json:"held,omitempty"`
 	Introduced []string `json:"introduced,omitempty"`
 
-	// Kubernetes The site is a Kubernetes cluster
+	// Kubernetes The cluster runs on Kubernetes
 	Kubernetes bool `json:"kubernetes,omitempty"`
 
 	// Problems The contents of dropped and held, with machine-readable codes
@@ -7739,7 +7739,7 @@ type WorkloadDetail struct {
 
 // WorkloadToken defines model for WorkloadToken.
 type WorkloadToken struct {
-	// Cluster The site whose agent issued the token
+	// Cluster The cluster whose agent issued the token
 	Cluster   string    `json:"cluster"`
 	CreatedAt time.Time `json:"createdAt"`
 	ExpiresAt time.Time `json:"expiresAt"`
@@ -9901,7 +9901,7 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/acknowledged (the `GetAcknowledged` operationId).
 	GetAcknowledged(ctx context.Context, params *GetAcknowledgedParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// GetAgentClock Show a site's agent: its clock, build and certificates
+	// GetAgentClock Show a cluster's agent: its clock, build and certificates
 	//
 	// Corresponds with GET /v1/agents/{cluster}/clock (the `GetAgentClock` operationId).
 	GetAgentClock(ctx context.Context, cluster string, params *GetAgentClockParams, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -10551,19 +10551,19 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/ingress-gateways (the `ListIngressGateways` operationId).
 	ListIngressGateways(ctx context.Context, params *ListIngressGatewaysParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// DeleteIngressGateway Delete an ingress gateway
+	// DeleteIngressGateway Delete an ingress Gateway
 	//
 	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 	//
 	// Corresponds with DELETE /v1/ingress-gateways/{name} (the `DeleteIngressGateway` operationId).
 	DeleteIngressGateway(ctx context.Context, name string, params *DeleteIngressGatewayParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// GetIngressGateway Get an ingress gateway
+	// GetIngressGateway Get an ingress Gateway
 	//
 	// Corresponds with GET /v1/ingress-gateways/{name} (the `GetIngressGateway` operationId).
 	GetIngressGateway(ctx context.Context, name string, params *GetIngressGatewayParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// PutIngressGatewayWithBody Create or replace an ingress gateway
+	// PutIngressGatewayWithBody Create or replace an ingress Gateway
 	//
 	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 	//
@@ -10572,7 +10572,7 @@ type ClientInterface interface {
 	// Corresponds with PUT /v1/ingress-gateways/{name} (the `PutIngressGateway` operationId).
 	PutIngressGatewayWithBody(ctx context.Context, name string, params *PutIngressGatewayParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// PutIngressGateway Create or replace an ingress gateway
+	// PutIngressGateway Create or replace an ingress Gateway
 	//
 	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 	//
@@ -10722,7 +10722,7 @@ type ClientInterface interface {
 
 	// ListPrometheusTargets List the agents and proxies that Prometheus can scrape
 	//
-	// Uses the Prometheus HTTP service discovery format (`http_sd_configs`). Lists the processes of VM sites whose `--health-listen` address is reachable from other hosts; by default it is on loopback. In Kubernetes, Prometheus discovers pods itself. If an agent does not respond, its last response is used.
+	// Uses the Prometheus HTTP service discovery format (`http_sd_configs`). Lists the processes of VM clusters whose `--health-listen` address is reachable from other hosts; by default it is on loopback. In Kubernetes, Prometheus discovers pods itself. If an agent does not respond, its last response is used.
 	//
 	// Corresponds with GET /v1/prometheus-targets (the `ListPrometheusTargets` operationId).
 	ListPrometheusTargets(ctx context.Context, params *ListPrometheusTargetsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -10771,7 +10771,7 @@ type ClientInterface interface {
 
 	// RevokeWorkloadsWithBody Revoke a workload or a workload token
 	//
-	// Requires the admin role. The revocation is recorded in the audit log before the site's agent applies it. The response is sent once the other sites have received it; pending lists the sites and proxies that have not.
+	// Requires the admin role. The revocation is recorded in the audit log before the cluster's agent applies it. The response is sent once the other clusters have received it; pending lists the clusters and proxies that have not.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -10780,7 +10780,7 @@ type ClientInterface interface {
 
 	// RevokeWorkloads Revoke a workload or a workload token
 	//
-	// Requires the admin role. The revocation is recorded in the audit log before the site's agent applies it. The response is sent once the other sites have received it; pending lists the sites and proxies that have not.
+	// Requires the admin role. The revocation is recorded in the audit log before the cluster's agent applies it. The response is sent once the other clusters have received it; pending lists the clusters and proxies that have not.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -11139,34 +11139,34 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/whoami (the `Whoami` operationId).
 	Whoami(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ListWorkloadTokens List the sites' workload tokens, without their secrets
+	// ListWorkloadTokens List the clusters' workload tokens, without their secrets
 	//
-	// Requires the admin role. All sites' agents are queried; warnings list those that do not respond.
+	// Requires the admin role. All clusters' agents are queried; warnings list those that do not respond.
 	//
 	// Corresponds with GET /v1/workload-tokens (the `ListWorkloadTokens` operationId).
 	ListWorkloadTokens(ctx context.Context, params *ListWorkloadTokensParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// CreateWorkloadTokenWithBody Create a token with which a machine enrolls at a VM site
+	// CreateWorkloadTokenWithBody Create a token with which a machine enrolls in a VM cluster
 	//
-	// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+	// Requires the admin role. The agent must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the cluster's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
 	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
 	CreateWorkloadTokenWithBody(ctx context.Context, params *CreateWorkloadTokenParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// CreateWorkloadToken Create a token with which a machine enrolls at a VM site
+	// CreateWorkloadToken Create a token with which a machine enrolls in a VM cluster
 	//
-	// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+	// Requires the admin role. The agent must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the cluster's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
 	//
 	// Takes a body of the `application/json` content type.
 	//
 	// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
 	CreateWorkloadToken(ctx context.Context, params *CreateWorkloadTokenParams, body CreateWorkloadTokenJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ListWorkloads List the sites' workloads by cluster and ID
+	// ListWorkloads List all workloads by cluster and ID
 	//
-	// Nodes know up to 100 workloads of each site, and query the agents of larger sites.
+	// Nodes know up to 100 workloads of each cluster, and query the agents of larger clusters.
 	//
 	// Corresponds with GET /v1/workloads (the `ListWorkloads` operationId).
 	ListWorkloads(ctx context.Context, params *ListWorkloadsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -11180,14 +11180,14 @@ type ClientInterface interface {
 
 	// GetWorkload Get a workload's registration
 	//
-	// Queries the site's agent.
+	// Queries the cluster's agent.
 	//
 	// Corresponds with GET /v1/workloads/{cluster}/{workload} (the `GetWorkload` operationId).
 	GetWorkload(ctx context.Context, cluster string, workload string, params *GetWorkloadParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// PutWorkloadWithBody Register a workload that has no proxy, or change its registration
 	//
-	// The site's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The site must allow this (hanse agent --api-workloads). A workload token of the site is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
+	// The cluster's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The agent must allow this (hanse agent --api-workloads). A workload token of the cluster is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -11196,7 +11196,7 @@ type ClientInterface interface {
 
 	// PutWorkload Register a workload that has no proxy, or change its registration
 	//
-	// The site's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The site must allow this (hanse agent --api-workloads). A workload token of the site is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
+	// The cluster's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The agent must allow this (hanse agent --api-workloads). A workload token of the cluster is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -11221,7 +11221,7 @@ func (c *Client) GetAcknowledged(ctx context.Context, params *GetAcknowledgedPar
 	return c.Client.Do(req)
 }
 
-// GetAgentClock Show a site's agent: its clock, build and certificates
+// GetAgentClock Show a cluster's agent: its clock, build and certificates
 //
 // Corresponds with GET /v1/agents/{cluster}/clock (the `GetAgentClock` operationId).
 func (c *Client) GetAgentClock(ctx context.Context, cluster string, params *GetAgentClockParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -12801,7 +12801,7 @@ func (c *Client) ListIngressGateways(ctx context.Context, params *ListIngressGat
 	return c.Client.Do(req)
 }
 
-// DeleteIngressGateway Delete an ingress gateway
+// DeleteIngressGateway Delete an ingress Gateway
 //
 // With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 //
@@ -12818,7 +12818,7 @@ func (c *Client) DeleteIngressGateway(ctx context.Context, name string, params *
 	return c.Client.Do(req)
 }
 
-// GetIngressGateway Get an ingress gateway
+// GetIngressGateway Get an ingress Gateway
 //
 // Corresponds with GET /v1/ingress-gateways/{name} (the `GetIngressGateway` operationId).
 func (c *Client) GetIngressGateway(ctx context.Context, name string, params *GetIngressGatewayParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -12833,7 +12833,7 @@ func (c *Client) GetIngressGateway(ctx context.Context, name string, params *Get
 	return c.Client.Do(req)
 }
 
-// PutIngressGatewayWithBody Create or replace an ingress gateway
+// PutIngressGatewayWithBody Create or replace an ingress Gateway
 //
 // The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 //
@@ -12852,7 +12852,7 @@ func (c *Client) PutIngressGatewayWithBody(ctx context.Context, name string, par
 	return c.Client.Do(req)
 }
 
-// PutIngressGateway Create or replace an ingress gateway
+// PutIngressGateway Create or replace an ingress Gateway
 //
 // The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 //
@@ -13202,7 +13202,7 @@ func (c *Client) GetOverview(ctx context.Context, params *GetOverviewParams, req
 
 // ListPrometheusTargets List the agents and proxies that Prometheus can scrape
 //
-// Uses the Prometheus HTTP service discovery format (`http_sd_configs`). Lists the processes of VM sites whose `--health-listen` address is reachable from other hosts; by default it is on loopback. In Kubernetes, Prometheus discovers pods itself. If an agent does not respond, its last response is used.
+// Uses the Prometheus HTTP service discovery format (`http_sd_configs`). Lists the processes of VM clusters whose `--health-listen` address is reachable from other hosts; by default it is on loopback. In Kubernetes, Prometheus discovers pods itself. If an agent does not respond, its last response is used.
 //
 // Corresponds with GET /v1/prometheus-targets (the `ListPrometheusTargets` operationId).
 func (c *Client) ListPrometheusTargets(ctx context.Context, params *ListPrometheusTargetsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -13321,7 +13321,7 @@ func (c *Client) PutRateLimit(ctx context.Context, name string, params *PutRateL
 
 // RevokeWorkloadsWithBody Revoke a workload or a workload token
 //
-// Requires the admin role. The revocation is recorded in the audit log before the site's agent applies it. The response is sent once the other sites have received it; pending lists the sites and proxies that have not.
+// Requires the admin role. The revocation is recorded in the audit log before the cluster's agent applies it. The response is sent once the other clusters have received it; pending lists the clusters and proxies that have not.
 //
 // Takes any type of body and a specified content type.
 //
@@ -13340,7 +13340,7 @@ func (c *Client) RevokeWorkloadsWithBody(ctx context.Context, params *RevokeWork
 
 // RevokeWorkloads Revoke a workload or a workload token
 //
-// Requires the admin role. The revocation is recorded in the audit log before the site's agent applies it. The response is sent once the other sites have received it; pending lists the sites and proxies that have not.
+// Requires the admin role. The revocation is recorded in the audit log before the cluster's agent applies it. The response is sent once the other clusters have received it; pending lists the clusters and proxies that have not.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -14209,9 +14209,9 @@ func (c *Client) Whoami(ctx context.Context, reqEditors ...RequestEditorFn) (*ht
 	return c.Client.Do(req)
 }
 
-// ListWorkloadTokens List the sites' workload tokens, without their secrets
+// ListWorkloadTokens List the clusters' workload tokens, without their secrets
 //
-// Requires the admin role. All sites' agents are queried; warnings list those that do not respond.
+// Requires the admin role. All clusters' agents are queried; warnings list those that do not respond.
 //
 // Corresponds with GET /v1/workload-tokens (the `ListWorkloadTokens` operationId).
 func (c *Client) ListWorkloadTokens(ctx context.Context, params *ListWorkloadTokensParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -14226,9 +14226,9 @@ func (c *Client) ListWorkloadTokens(ctx context.Context, params *ListWorkloadTok
 	return c.Client.Do(req)
 }
 
-// CreateWorkloadTokenWithBody Create a token with which a machine enrolls at a VM site
+// CreateWorkloadTokenWithBody Create a token with which a machine enrolls in a VM cluster
 //
-// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+// Requires the admin role. The agent must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the cluster's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
 //
 // Takes any type of body and a specified content type.
 //
@@ -14245,9 +14245,9 @@ func (c *Client) CreateWorkloadTokenWithBody(ctx context.Context, params *Create
 	return c.Client.Do(req)
 }
 
-// CreateWorkloadToken Create a token with which a machine enrolls at a VM site
+// CreateWorkloadToken Create a token with which a machine enrolls in a VM cluster
 //
-// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+// Requires the admin role. The agent must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the cluster's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -14264,9 +14264,9 @@ func (c *Client) CreateWorkloadToken(ctx context.Context, params *CreateWorkload
 	return c.Client.Do(req)
 }
 
-// ListWorkloads List the sites' workloads by cluster and ID
+// ListWorkloads List all workloads by cluster and ID
 //
-// Nodes know up to 100 workloads of each site, and query the agents of larger sites.
+// Nodes know up to 100 workloads of each cluster, and query the agents of larger clusters.
 //
 // Corresponds with GET /v1/workloads (the `ListWorkloads` operationId).
 func (c *Client) ListWorkloads(ctx context.Context, params *ListWorkloadsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -14300,7 +14300,7 @@ func (c *Client) DeleteWorkload(ctx context.Context, cluster string, workload st
 
 // GetWorkload Get a workload's registration
 //
-// Queries the site's agent.
+// Queries the cluster's agent.
 //
 // Corresponds with GET /v1/workloads/{cluster}/{workload} (the `GetWorkload` operationId).
 func (c *Client) GetWorkload(ctx context.Context, cluster string, workload string, params *GetWorkloadParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -14317,7 +14317,7 @@ func (c *Client) GetWorkload(ctx context.Context, cluster string, workload strin
 
 // PutWorkloadWithBody Register a workload that has no proxy, or change its registration
 //
-// The site's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The site must allow this (hanse agent --api-workloads). A workload token of the site is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
+// The cluster's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The agent must allow this (hanse agent --api-workloads). A workload token of the cluster is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
 //
 // Takes any type of body and a specified content type.
 //
@@ -14336,7 +14336,7 @@ func (c *Client) PutWorkloadWithBody(ctx context.Context, cluster string, worklo
 
 // PutWorkload Register a workload that has no proxy, or change its registration
 //
-// The site's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The site must allow this (hanse agent --api-workloads). A workload token of the site is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
+// The cluster's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The agent must allow this (hanse agent --api-workloads). A workload token of the cluster is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -26217,7 +26217,7 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/acknowledged (the `GetAcknowledged` operationId).
 	GetAcknowledgedWithResponse(ctx context.Context, params *GetAcknowledgedParams, reqEditors ...RequestEditorFn) (*GetAcknowledgedResponse, error)
 
-	// GetAgentClockWithResponse Show a site's agent: its clock, build and certificates
+	// GetAgentClockWithResponse Show a cluster's agent: its clock, build and certificates
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -26989,7 +26989,7 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/ingress-gateways (the `ListIngressGateways` operationId).
 	ListIngressGatewaysWithResponse(ctx context.Context, params *ListIngressGatewaysParams, reqEditors ...RequestEditorFn) (*ListIngressGatewaysResponse, error)
 
-	// DeleteIngressGatewayWithResponse Delete an ingress gateway
+	// DeleteIngressGatewayWithResponse Delete an ingress Gateway
 	//
 	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 	//
@@ -26998,14 +26998,14 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with DELETE /v1/ingress-gateways/{name} (the `DeleteIngressGateway` operationId).
 	DeleteIngressGatewayWithResponse(ctx context.Context, name string, params *DeleteIngressGatewayParams, reqEditors ...RequestEditorFn) (*DeleteIngressGatewayResponse, error)
 
-	// GetIngressGatewayWithResponse Get an ingress gateway
+	// GetIngressGatewayWithResponse Get an ingress Gateway
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/ingress-gateways/{name} (the `GetIngressGateway` operationId).
 	GetIngressGatewayWithResponse(ctx context.Context, name string, params *GetIngressGatewayParams, reqEditors ...RequestEditorFn) (*GetIngressGatewayResponse, error)
 
-	// PutIngressGatewayWithBodyWithResponse Create or replace an ingress gateway
+	// PutIngressGatewayWithBodyWithResponse Create or replace an ingress Gateway
 	//
 	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 	//
@@ -27014,7 +27014,7 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with PUT /v1/ingress-gateways/{name} (the `PutIngressGateway` operationId).
 	PutIngressGatewayWithBodyWithResponse(ctx context.Context, name string, params *PutIngressGatewayParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutIngressGatewayResponse, error)
 
-	// PutIngressGatewayWithResponse Create or replace an ingress gateway
+	// PutIngressGatewayWithResponse Create or replace an ingress Gateway
 	//
 	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 	//
@@ -27186,7 +27186,7 @@ type ClientWithResponsesInterface interface {
 
 	// ListPrometheusTargetsWithResponse List the agents and proxies that Prometheus can scrape
 	//
-	// Uses the Prometheus HTTP service discovery format (`http_sd_configs`). Lists the processes of VM sites whose `--health-listen` address is reachable from other hosts; by default it is on loopback. In Kubernetes, Prometheus discovers pods itself. If an agent does not respond, its last response is used.
+	// Uses the Prometheus HTTP service discovery format (`http_sd_configs`). Lists the processes of VM clusters whose `--health-listen` address is reachable from other hosts; by default it is on loopback. In Kubernetes, Prometheus discovers pods itself. If an agent does not respond, its last response is used.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -27245,7 +27245,7 @@ type ClientWithResponsesInterface interface {
 
 	// RevokeWorkloadsWithBodyWithResponse Revoke a workload or a workload token
 	//
-	// Requires the admin role. The revocation is recorded in the audit log before the site's agent applies it. The response is sent once the other sites have received it; pending lists the sites and proxies that have not.
+	// Requires the admin role. The revocation is recorded in the audit log before the cluster's agent applies it. The response is sent once the other clusters have received it; pending lists the clusters and proxies that have not.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -27254,7 +27254,7 @@ type ClientWithResponsesInterface interface {
 
 	// RevokeWorkloadsWithResponse Revoke a workload or a workload token
 	//
-	// Requires the admin role. The revocation is recorded in the audit log before the site's agent applies it. The response is sent once the other sites have received it; pending lists the sites and proxies that have not.
+	// Requires the admin role. The revocation is recorded in the audit log before the cluster's agent applies it. The response is sent once the other clusters have received it; pending lists the clusters and proxies that have not.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -27683,36 +27683,36 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/whoami (the `Whoami` operationId).
 	WhoamiWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*WhoamiResponse, error)
 
-	// ListWorkloadTokensWithResponse List the sites' workload tokens, without their secrets
+	// ListWorkloadTokensWithResponse List the clusters' workload tokens, without their secrets
 	//
-	// Requires the admin role. All sites' agents are queried; warnings list those that do not respond.
+	// Requires the admin role. All clusters' agents are queried; warnings list those that do not respond.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/workload-tokens (the `ListWorkloadTokens` operationId).
 	ListWorkloadTokensWithResponse(ctx context.Context, params *ListWorkloadTokensParams, reqEditors ...RequestEditorFn) (*ListWorkloadTokensResponse, error)
 
-	// CreateWorkloadTokenWithBodyWithResponse Create a token with which a machine enrolls at a VM site
+	// CreateWorkloadTokenWithBodyWithResponse Create a token with which a machine enrolls in a VM cluster
 	//
-	// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+	// Requires the admin role. The agent must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the cluster's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
 	CreateWorkloadTokenWithBodyWithResponse(ctx context.Context, params *CreateWorkloadTokenParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CreateWorkloadTokenResponse, error)
 
-	// CreateWorkloadTokenWithResponse Create a token with which a machine enrolls at a VM site
+	// CreateWorkloadTokenWithResponse Create a token with which a machine enrolls in a VM cluster
 	//
-	// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+	// Requires the admin role. The agent must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the cluster's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
 	CreateWorkloadTokenWithResponse(ctx context.Context, params *CreateWorkloadTokenParams, body CreateWorkloadTokenJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateWorkloadTokenResponse, error)
 
-	// ListWorkloadsWithResponse List the sites' workloads by cluster and ID
+	// ListWorkloadsWithResponse List all workloads by cluster and ID
 	//
-	// Nodes know up to 100 workloads of each site, and query the agents of larger sites.
+	// Nodes know up to 100 workloads of each cluster, and query the agents of larger clusters.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -27730,7 +27730,7 @@ type ClientWithResponsesInterface interface {
 
 	// GetWorkloadWithResponse Get a workload's registration
 	//
-	// Queries the site's agent.
+	// Queries the cluster's agent.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -27739,7 +27739,7 @@ type ClientWithResponsesInterface interface {
 
 	// PutWorkloadWithBodyWithResponse Register a workload that has no proxy, or change its registration
 	//
-	// The site's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The site must allow this (hanse agent --api-workloads). A workload token of the site is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
+	// The cluster's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The agent must allow this (hanse agent --api-workloads). A workload token of the cluster is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -27748,7 +27748,7 @@ type ClientWithResponsesInterface interface {
 
 	// PutWorkloadWithResponse Register a workload that has no proxy, or change its registration
 	//
-	// The site's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The site must allow this (hanse agent --api-workloads). A workload token of the site is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
+	// The cluster's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The agent must allow this (hanse agent --api-workloads). A workload token of the cluster is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -35060,7 +35060,7 @@ func (c *ClientWithResponses) GetAcknowledgedWithResponse(ctx context.Context, p
 	return ParseGetAcknowledgedResponse(rsp)
 }
 
-// GetAgentClockWithResponse Show a site's agent: its clock, build and certificates
+// GetAgentClockWithResponse Show a cluster's agent: its clock, build and certificates
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -36390,7 +36390,7 @@ func (c *ClientWithResponses) ListIngressGatewaysWithResponse(ctx context.Contex
 	return ParseListIngressGatewaysResponse(rsp)
 }
 
-// DeleteIngressGatewayWithResponse Delete an ingress gateway
+// DeleteIngressGatewayWithResponse Delete an ingress Gateway
 //
 // With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 //
@@ -36405,7 +36405,7 @@ func (c *ClientWithResponses) DeleteIngressGatewayWithResponse(ctx context.Conte
 	return ParseDeleteIngressGatewayResponse(rsp)
 }
 
-// GetIngressGatewayWithResponse Get an ingress gateway
+// GetIngressGatewayWithResponse Get an ingress Gateway
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -36418,7 +36418,7 @@ func (c *ClientWithResponses) GetIngressGatewayWithResponse(ctx context.Context,
 	return ParseGetIngressGatewayResponse(rsp)
 }
 
-// PutIngressGatewayWithBodyWithResponse Create or replace an ingress gateway
+// PutIngressGatewayWithBodyWithResponse Create or replace an ingress Gateway
 //
 // The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 //
@@ -36433,7 +36433,7 @@ func (c *ClientWithResponses) PutIngressGatewayWithBodyWithResponse(ctx context.
 	return ParsePutIngressGatewayResponse(rsp)
 }
 
-// PutIngressGatewayWithResponse Create or replace an ingress gateway
+// PutIngressGatewayWithResponse Create or replace an ingress Gateway
 //
 // The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
 //
@@ -36725,7 +36725,7 @@ func (c *ClientWithResponses) GetOverviewWithResponse(ctx context.Context, param
 
 // ListPrometheusTargetsWithResponse List the agents and proxies that Prometheus can scrape
 //
-// Uses the Prometheus HTTP service discovery format (`http_sd_configs`). Lists the processes of VM sites whose `--health-listen` address is reachable from other hosts; by default it is on loopback. In Kubernetes, Prometheus discovers pods itself. If an agent does not respond, its last response is used.
+// Uses the Prometheus HTTP service discovery format (`http_sd_configs`). Lists the processes of VM clusters whose `--health-listen` address is reachable from other hosts; by default it is on loopback. In Kubernetes, Prometheus discovers pods itself. If an agent does not respond, its last response is used.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -36826,7 +36826,7 @@ func (c *ClientWithResponses) PutRateLimitWithResponse(ctx context.Context, name
 
 // RevokeWorkloadsWithBodyWithResponse Revoke a workload or a workload token
 //
-// Requires the admin role. The revocation is recorded in the audit log before the site's agent applies it. The response is sent once the other sites have received it; pending lists the sites and proxies that have not.
+// Requires the admin role. The revocation is recorded in the audit log before the cluster's agent applies it. The response is sent once the other clusters have received it; pending lists the clusters and proxies that have not.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -36841,7 +36841,7 @@ func (c *ClientWithResponses) RevokeWorkloadsWithBodyWithResponse(ctx context.Co
 
 // RevokeWorkloadsWithResponse Revoke a workload or a workload token
 //
-// Requires the admin role. The revocation is recorded in the audit log before the site's agent applies it. The response is sent once the other sites have received it; pending lists the sites and proxies that have not.
+// Requires the admin role. The revocation is recorded in the audit log before the cluster's agent applies it. The response is sent once the other clusters have received it; pending lists the clusters and proxies that have not.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -37576,9 +37576,9 @@ func (c *ClientWithResponses) WhoamiWithResponse(ctx context.Context, reqEditors
 	return ParseWhoamiResponse(rsp)
 }
 
-// ListWorkloadTokensWithResponse List the sites' workload tokens, without their secrets
+// ListWorkloadTokensWithResponse List the clusters' workload tokens, without their secrets
 //
-// Requires the admin role. All sites' agents are queried; warnings list those that do not respond.
+// Requires the admin role. All clusters' agents are queried; warnings list those that do not respond.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -37591,9 +37591,9 @@ func (c *ClientWithResponses) ListWorkloadTokensWithResponse(ctx context.Context
 	return ParseListWorkloadTokensResponse(rsp)
 }
 
-// CreateWorkloadTokenWithBodyWithResponse Create a token with which a machine enrolls at a VM site
+// CreateWorkloadTokenWithBodyWithResponse Create a token with which a machine enrolls in a VM cluster
 //
-// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+// Requires the admin role. The agent must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the cluster's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -37606,9 +37606,9 @@ func (c *ClientWithResponses) CreateWorkloadTokenWithBodyWithResponse(ctx contex
 	return ParseCreateWorkloadTokenResponse(rsp)
 }
 
-// CreateWorkloadTokenWithResponse Create a token with which a machine enrolls at a VM site
+// CreateWorkloadTokenWithResponse Create a token with which a machine enrolls in a VM cluster
 //
-// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+// Requires the admin role. The agent must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the cluster's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -37621,9 +37621,9 @@ func (c *ClientWithResponses) CreateWorkloadTokenWithResponse(ctx context.Contex
 	return ParseCreateWorkloadTokenResponse(rsp)
 }
 
-// ListWorkloadsWithResponse List the sites' workloads by cluster and ID
+// ListWorkloadsWithResponse List all workloads by cluster and ID
 //
-// Nodes know up to 100 workloads of each site, and query the agents of larger sites.
+// Nodes know up to 100 workloads of each cluster, and query the agents of larger clusters.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -37653,7 +37653,7 @@ func (c *ClientWithResponses) DeleteWorkloadWithResponse(ctx context.Context, cl
 
 // GetWorkloadWithResponse Get a workload's registration
 //
-// Queries the site's agent.
+// Queries the cluster's agent.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -37668,7 +37668,7 @@ func (c *ClientWithResponses) GetWorkloadWithResponse(ctx context.Context, clust
 
 // PutWorkloadWithBodyWithResponse Register a workload that has no proxy, or change its registration
 //
-// The site's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The site must allow this (hanse agent --api-workloads). A workload token of the site is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
+// The cluster's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The agent must allow this (hanse agent --api-workloads). A workload token of the cluster is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -37683,7 +37683,7 @@ func (c *ClientWithResponses) PutWorkloadWithBodyWithResponse(ctx context.Contex
 
 // PutWorkloadWithResponse Register a workload that has no proxy, or change its registration
 //
-// The site's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The site must allow this (hanse agent --api-workloads). A workload token of the site is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
+// The cluster's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The agent must allow this (hanse agent --api-workloads). A workload token of the cluster is still required to obtain the workload's certificate. The change is recorded in the audit log before the agent applies it.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

@@ -7,13 +7,13 @@ var (
 	AgentBackupOutdated = declare(Kind{
 		Code: "agent-backup-outdated", Severity: Info, Group: Certificates, Page: "operations/backup-and-restore",
 		Reported: true,
-		Meaning:  "The last backup of a VM site's agent lacks some machines, or its present CA",
+		Meaning:  "The last backup of a VM cluster's agent lacks some machines, or its present CA",
 		Remedy:   "run 'hanse agent backup' on the agent's machine",
 	})
 	AgentBackupUnusable = declare(Kind{
 		Code: "agent-backup-unusable", Severity: Warning, Group: Certificates, Page: "operations/backup-and-restore",
 		Reported: true,
-		Meaning:  "The last backup of a VM site's agent could no longer restore the site",
+		Meaning:  "The last backup of a VM cluster's agent could no longer restore the cluster",
 		Remedy:   "run 'hanse agent backup' on the agent's machine, and repeat that daily",
 	})
 	AgentFilesDamaged = declare(Kind{
@@ -100,14 +100,14 @@ var (
 	StandbyStale = declare(Kind{
 		Code: "standby-stale", Severity: Warning, Group: Certificates, Page: "operations/backup-and-restore",
 		Reported: true, Grace: 5 * time.Second,
-		Meaning: "The standby agent of a VM site could not take over",
+		Meaning: "The standby agent of a VM cluster could not take over",
 		Remedy: "start or repair the standby, which then catches up, or run 'hanse agent remove-standby'; if " +
 			"the active agent is lost, run 'hanse agent promote --force' on the standby's machine",
 	})
 	StandbyUnfit = declare(Kind{
 		Code: "standby-unfit", Severity: Warning, Group: Certificates, Page: "operations/backup-and-restore",
 		Reported: true, Grace: 5 * time.Second,
-		Meaning: "The standby agent of a VM site has its files, but would not serve as the active one does",
+		Meaning: "The standby agent of a VM cluster has its files, but would not serve as the active one does",
 		Remedy: "give both agents the same settings, synchronized clocks, and access to the nodes and the " +
 			"upstream CA",
 	})

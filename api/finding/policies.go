@@ -64,14 +64,16 @@ var (
 		Remedy: "fix the reported problem in the policy; if some ports cannot support it, limit it to those " +
 			"that can (target.ports), or declare their appProtocol",
 	})
+	// PolicyNotEnforced exists because 0.5.0 reports it.
 	PolicyNotEnforced = declare(Kind{
 		Code: "policy-not-enforced", Severity: Error, Group: Policies, Page: "operations/upgrading",
-		Meaning: "Only nodes of 0.5.0 report this: an agent is too old to enforce a policy",
+		Meaning: "Only the previous release reports this: an agent is too old to enforce a policy",
 		Remedy:  "upgrade the cluster's agent: until then, the policy does not apply to requests there",
 	})
+	// PolicyReduced exists because 0.5.0 reports it.
 	PolicyReduced = declare(Kind{
 		Code: "policy-reduced", Severity: Warning, Group: Policies, Page: "operations/upgrading",
-		Meaning: "Only nodes of 0.5.0 report this: an agent is too old for parts of a FailoverPolicy",
+		Meaning: "Only the previous release reports this: an agent is too old for parts of a FailoverPolicy",
 		Remedy: "upgrade the agent; until then its cluster uses only the order of regions, and ignores " +
 			"clusters, weights, thresholds and failback",
 	})

@@ -202,7 +202,7 @@ type SiteStatus struct {
 	Protocol uint32 `json:"protocol,omitempty" doc:"The newest protocol version that the cluster's agent and its standby support. Absent for agents of 0.5.0"`
 	// Enforces is policy.Features.
 	Enforces   []string `json:"enforces,omitempty" doc:"The policy kinds that the cluster's proxies fully enforce, in addition to export and import rules"`
-	Kubernetes bool     `json:"kubernetes,omitempty" doc:"The site is a Kubernetes cluster"`
+	Kubernetes bool     `json:"kubernetes,omitempty" doc:"The cluster runs on Kubernetes"`
 }
 
 // VerdictSet holds the results of a cluster's own probes of one other cluster's gateways.

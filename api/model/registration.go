@@ -15,7 +15,7 @@ type Registration struct {
 	Address     string `json:"address" minLength:"2" maxLength:"45" doc:"IP address at which other proxies in the cluster reach the workload's proxy" example:"10.0.0.5"`
 	InboundPort uint16 `json:"inboundPort" minimum:"1" maximum:"65535" doc:"Port on which the workload's proxy accepts mTLS connections" example:"15006"`
 	// Region and Zone are the workload's locality; an empty Region means the site's.
-	Region string `json:"region,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The workload's region. Defaults to the site's region" example:"eu"`
+	Region string `json:"region,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The workload's region. Defaults to the cluster's region" example:"eu"`
 	Zone   string `json:"zone,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The workload's zone within the region" example:"a"`
 	// Export offers it to other clusters, as far as rules allow.
 	Export bool `json:"export,omitempty" doc:"Whether the service is exported to other clusters, subject to export rules"`

@@ -188,7 +188,7 @@ type WorkloadCertificate struct {
 
 // WorkloadToken is a workload token without its secret.
 type WorkloadToken struct {
-	Cluster        ClusterName `json:"cluster" doc:"The site whose agent issued the token"`
+	Cluster        ClusterName `json:"cluster" doc:"The cluster whose agent issued the token"`
 	ID             string      `json:"id"`
 	Namespace      string      `json:"namespace"`
 	ServiceAccount string      `json:"serviceAccount"`
@@ -239,7 +239,7 @@ type Revoked struct {
 	Workloads []string    `json:"workloads" doc:"The workloads that this request revokes"`
 	Changed   bool        `json:"changed" doc:"False if everything was already revoked"`
 	DryRun    bool        `json:"dryRun,omitempty" doc:"Whether this was a dry run that changed nothing"`
-	Number    uint64      `json:"number,omitempty" doc:"The version of the site's revocation list"`
+	Number    uint64      `json:"number,omitempty" doc:"The version of the cluster's revocation list"`
 	Sessions  uint64      `json:"sessions" doc:"Upper bound on the number of open TCP connections, from any client, that are closed within a minute"`
 	Pending   []string    `json:"pending,omitempty" doc:"The clusters, and the proxies as CLUSTER/NAME, that may still serve the revoked workloads. Repeat the request to check again"`
 	Warnings  []string    `json:"warnings,omitempty" doc:"Where the revocation is not enforced, or not yet"`

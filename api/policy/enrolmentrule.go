@@ -16,13 +16,13 @@ type EnrolmentRule struct {
 
 // EnrolmentRuleSpec is the spec of an EnrolmentRule. It has one cluster, because agents do not tell each other which JWTs were used.
 type EnrolmentRuleSpec struct {
-	Cluster        string                `json:"cluster" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"eu" refers:"cluster" doc:"The site at which the machines enroll"`
-	Namespace      string                `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" doc:"The machines' namespace. The site's agent must list it in --enrolment-namespaces"`
+	Cluster        string                `json:"cluster" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"eu" refers:"cluster" doc:"The cluster in which the machines enroll"`
+	Namespace      string                `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" doc:"The machines' namespace. The cluster's agent must list it in --enrolment-namespaces"`
 	ServiceAccount string                `json:"serviceAccount" maxLength:"253" example:"cart" doc:"The machines' service account"`
 	Services       []string              `json:"services,omitempty" maxItems:"100" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" example:"cart" unit:"services" doc:"The services that the machines may register; * means all of the namespace. By default they are clients only"`
 	JWT            *EnrolmentJWT         `json:"jwt,omitempty" doc:"The JWTs that are accepted. Set either jwt or certificate"`
 	Certificate    *EnrolmentCertificate `json:"certificate,omitempty" doc:"The machine certificates that are accepted"`
-	MaxMachines    int                   `json:"maxMachines,omitempty" minimum:"1" maximum:"10000" example:"500" doc:"The most machines that the agent remembers for this rule. At the limit, a new machine replaces one that has left. Default 5000, half of a site's limit"`
+	MaxMachines    int                   `json:"maxMachines,omitempty" minimum:"1" maximum:"10000" example:"500" doc:"The most machines that the agent remembers for this rule. At the limit, a new machine replaces one that has left. Default 5000, half of a cluster's limit"`
 }
 
 // EnrolmentJWT selects the JWTs of a cloud or CI system.
@@ -57,7 +57,8 @@ func (p EnrolmentRule) Validate(knownClusters []string) (warnings []string, err 
 }
 
 func (s EnrolmentRuleSpec) check(c *checker) {
-	c.failIf(s.Namespace == model.SystemNamespace, ".namespace: %s is reserved for the site's own components: enroll gateways with a token", s.Namespace)
+	c.failIf(s.Namespace == model.SystemNamespace,
+		".namespace: %s is reserved for the cluster's own components: enroll gateways with a token", s.Namespace)
 	c.add(model.ValidateServiceAccount(".serviceAccount", s.ServiceAccount))
 	c.failIf((s.JWT == nil) == (s.Certificate == nil), ".jwt and spec.certificate: specify exactly one of them")
 }

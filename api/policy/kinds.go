@@ -55,7 +55,7 @@ var table = []Descriptor{
 	define[JWTProvider](Descriptor{Reader: Proxies, Noun: "a JWT provider", Short: "jp", Shared: true, GrantsAccess: true}),
 	define[ExternalService](Descriptor{Reader: Proxies, Noun: "an external service", Short: "es", NamespaceFields: []string{"namespace"}}),
 	define[ExternalAuthorizer](Descriptor{Reader: Proxies, Noun: "an external authorizer", Short: "ea", Shared: true}),
-	define[Gateway](Descriptor{Reader: Proxies, Noun: "an ingress gateway", Short: "gtw"}),
+	define[Gateway](Descriptor{Reader: Proxies, Noun: "an ingress Gateway", Short: "gtw"}),
 	define[TLSRoute](Descriptor{Reader: Proxies, Noun: "a TLS route", Short: "tlsr"}),
 	define[GlobalName](Descriptor{Reader: Proxies, Noun: "a global name", Short: "gn"}),
 	define[ClusterDrain](Descriptor{Reader: Proxies, Noun: "a cluster drain", Short: "cd"}),

@@ -30,7 +30,7 @@ func (table Settings) Of(key string) Setting {
 			}
 		}
 	}
-	return Setting{Effect: Looser, Text: "is not converted, and may be a guard"}
+	return Setting{Effect: Looser, Text: "is not converted, and may be an access restriction"}
 }
 
 // note lists a field as the table says.
@@ -89,10 +89,10 @@ var meshSettings = Settings{
 	{Names: "enableAutoMtls", Effect: Differs, Text: "sidecars always use mTLS with each other"},
 	{Names: "defaultServiceExportTo", Effect: Differs, Text: "applies to ServiceEntries, but Services stay visible"},
 	{Names: "defaultDestinationRuleExportTo", Effect: Differs, Text: "is read as the exportTo of each DestinationRule"},
-	{Names: "tlsDefaults", Effect: Differs, Text: "applies to the gateways' listeners, but not to TLS origination"},
+	{Names: "tlsDefaults", Effect: Differs, Text: "applies to the listeners of ingresses, but not to TLS origination"},
 	{
 		Names:  "pathNormalization",
-		Effect: Differs, Text: "gateways merge slashes if it says so, but always resolve dot segments and keep %2F",
+		Effect: Differs, Text: "ingresses merge slashes if it says so, but always resolve dot segments and keep %2F",
 	},
 	{Names: "caCertificates", Effect: Stricter, Text: "these roots are not trusted: write a ForeignTrustDomain"},
 	{

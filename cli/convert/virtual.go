@@ -40,7 +40,7 @@ func (c *converter) virtualService(o *object) {
 	}
 	for _, n := range slices.Concat(o.spec.get("http").items(), o.spec.get("tcp").items()) {
 		for _, unused := range filter(append(n.get("match").items(), n), func(part *node) bool { return !c.applied[part] && (part == n || c.applied[n]) }) {
-			unused.drop(Omitted, "applies to no port or gateway that is converted")
+			unused.drop(Omitted, "applies to no port or Gateway that is converted")
 		}
 	}
 }
@@ -54,7 +54,7 @@ func (c *converter) meshRoutes(o *object) bool {
 		return known
 	}
 	if !slices.ContainsFunc(o.spec.get("hosts").items(), internal) && forGateways(o) {
-		o.spec.get("hosts").note(Omitted, "has no service, so only gateways get the routes")
+		o.spec.get("hosts").note(Omitted, "has no service, so only ingresses get the routes")
 		return false
 	}
 	if !o.forAllClients() {

@@ -61,7 +61,7 @@ func (b backupRecord) problems(present backupRecord, cluster model.ClusterName) 
 	}
 	switch {
 	case slices.ContainsFunc(present.Roots, func(root string) bool { return !slices.Contains(b.Roots, root) }):
-		return problem(model.ProblemBackupUnusable, "lacks the newest key of the CA, so it cannot restore the site")
+		return problem(model.ProblemBackupUnusable, "lacks the newest key of the CA, so it cannot restore the cluster")
 	case b.AgentKey != present.AgentKey:
 		return problem(model.ProblemBackupUnusable, "has a former key of the agent, so the cluster would have to join again")
 	case present.At.Sub(b.Expiry) > model.AgentGrace:

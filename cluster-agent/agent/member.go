@@ -116,7 +116,7 @@ func (m *membership) tooLongAway() bool {
 func (m *membership) tooLongAwayText() string {
 	return fmt.Sprintf("the agent's certificate expired on %s, too long ago to be renewed: "+
 		"start it with a token from 'hanse token create cluster %s'; "+
-		"the site keeps its membership, its CA and its workloads",
+		"the cluster keeps its membership, its CA and its workloads",
 		m.identity.Expiry().UTC().Format(time.DateOnly), m.member.Cluster)
 }
 

@@ -24,16 +24,16 @@ func (a *agentParts) measure() {
 	process.Gauge(a.registry, "configuration_lag_seconds",
 		"how long the slowest connected Envoy has been behind the latest configuration; 0 when all are current",
 		a.serving.longestBehind)
-	process.Gauge(a.registry, "nacks", "configurations currently rejected by this site's Envoys", func() float64 {
+	process.Gauge(a.registry, "nacks", "configurations currently rejected by this cluster's Envoys", func() float64 {
 		n := 0
 		for _, p := range a.site.Proxies() {
 			n += len(p.Nacks)
 		}
 		return float64(n)
 	})
-	process.Gauge(a.registry, "certificate_expiry_seconds", "time until the site's first certificate expires (the outage budget)", func() float64 {
-		return a.earliestExpiry().Sub(a.clock.Now()).Seconds()
-	})
+	process.Gauge(a.registry, "certificate_expiry_seconds",
+		"time until the cluster's first certificate expires (the outage budget)",
+		func() float64 { return a.earliestExpiry().Sub(a.clock.Now()).Seconds() })
 	process.Gauge(a.registry, "certificate_life_seconds", "lifetime of newly issued workload certificates, or of the agent's own if that is shorter", a.certificateLife)
 }
 

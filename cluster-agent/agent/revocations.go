@@ -182,7 +182,8 @@ func (a Admin) withReach(out model.Revoked) model.Revoked {
 	if s := a.Uplink.Stats(); !s.Connected || s.SupersededBy != "" {
 		out.Warnings = append(out.Warnings, "this agent is not publishing to the federation: other clusters accept the certificates until it resumes")
 	}
-	out.Warnings = append(out.Warnings, "only this site was contacted, so other clusters' TCP connections are not "+
-		"counted: to check those clusters, repeat the command through the federation")
+	out.Warnings = append(out.Warnings,
+		"only this cluster's agent was contacted, so other clusters' TCP connections are not "+
+			"counted: to check those clusters, repeat the command through the federation")
 	return out
 }

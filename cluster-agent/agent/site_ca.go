@@ -74,7 +74,8 @@ func (a *authority) newCAAdvice() string {
 		return "join as a new member with a new CA: run 'hanse uninstall' and 'hanse cluster join', then " + forget
 	}
 	return fmt.Sprintf("join as a new member with a new CA: run 'hanse leave %[1]s', start the agent with an empty --data-dir and a token from "+
-		"'hanse token create cluster %[1]s', %[2]s, and restart every proxy of this site with a new workload token", a.member.Cluster, forget)
+		"'hanse token create cluster %[1]s', %[2]s, and restart every proxy of this cluster with a new workload token",
+		a.member.Cluster, forget)
 }
 
 func (a *authority) openKeyring() (ca.Keyring, error) {
@@ -87,7 +88,7 @@ func (a *authority) openKeyring() (ca.Keyring, error) {
 	}
 	keys, err := ca.ParseKeyring(text)
 	if err != nil {
-		return keys, fmt.Errorf("load the site's CA from %s: %w", filepath.Join(a.opts.DataDir, store.CAFile), err)
+		return keys, fmt.Errorf("load the cluster's CA from %s: %w", filepath.Join(a.opts.DataDir, store.CAFile), err)
 	}
 	return keys, nil
 }
@@ -95,7 +96,7 @@ func (a *authority) openKeyring() (ca.Keyring, error) {
 // createCA writes the first key of a new site, and returns the file's content.
 func (a *authority) createCA() ([]byte, error) {
 	if a.hadCA() {
-		return nil, fmt.Errorf("the site's CA (%s) is missing from --data-dir: restore it from a backup, or %s",
+		return nil, fmt.Errorf("the cluster's CA (%s) is missing from --data-dir: restore it from a backup, or %s",
 			store.CAFile, a.newCAAdvice())
 	}
 	domain := a.member.TrustDomain
@@ -151,7 +152,7 @@ func (a *authority) jwtKeys() svid.Keys { return a.siteCA.Keyring().JWT }
 func (a *authority) siteCertificate() (tls.Certificate, error) {
 	own, ok := a.siteIdentity.Get()
 	if !ok {
-		return tls.Certificate{}, errors.New("the agent has no site certificate")
+		return tls.Certificate{}, errors.New("the agent has no certificate for its proxies")
 	}
 	chain := slices.Concat(own.Chain[:1], a.siteCA.Keyring().Intermediates(a.clock.Now()))
 	return tls.Certificate{Certificate: chain, PrivateKey: own.Key}, nil

@@ -14,7 +14,8 @@ func (a Admin) handleStandby(mux *http.ServeMux) {
 	for pattern, handler := range map[string]http.HandlerFunc{"POST /v1/standby-tokens": a.invite, "POST /v1/promotion": a.promote, "DELETE /v1/standby": a.removeStandby} {
 		if a.Pair == nil {
 			handler = func(w http.ResponseWriter, _ *http.Request) {
-				http.Error(w, "agents in Kubernetes hand over by a Lease: this command is for VM sites", http.StatusUnprocessableEntity)
+				http.Error(w, "agents in Kubernetes hand over by a Lease: this command is for VM clusters",
+					http.StatusUnprocessableEntity)
 			}
 		}
 		mux.HandleFunc(pattern, handler)

@@ -35,7 +35,7 @@ func (a *agentParts) checkUpstream(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	to := a.source("standby-upstream", model.ProblemStandbyUnfit, "it could not renew the site's CA")
+	to := a.source("standby-upstream", model.ProblemStandbyUnfit, "it could not renew the cluster's CA")
 	return reconcile.Run(ctx, to, checker.Check, reconcile.Options{Resync: time.Hour, MaxRetry: time.Minute})
 }
 

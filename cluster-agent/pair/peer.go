@@ -262,7 +262,7 @@ func (p *Pair) serveEnroll(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "the federation has not recorded the standby: "+err.Error(), http.StatusServiceUnavailable)
 	} else {
 		p.locked(func() { p.displaced = false })
-		p.cfg.Logger.Warn("a standby agent has enrolled, and gets the keys of the site's CA", "address", m.Address)
+		p.cfg.Logger.Warn("a standby agent has enrolled, and gets the keys of the cluster's CA", "address", m.Address)
 		process.WriteJSON(w, response{reply: reply{Lease: p.keeper.record().Lease}})
 	}
 }

@@ -27,7 +27,7 @@ func (s *Site) Workload(id string) (model.SiteWorkload, error) {
 	defer s.mu.Unlock()
 	w := s.siteWorkload(id)
 	if w == nil {
-		return model.SiteWorkload{}, refuse(model.QueryNotFound, "no workload %.80q is registered at this site", id)
+		return model.SiteWorkload{}, refuse(model.QueryNotFound, "no workload %.80q is registered in this cluster", id)
 	}
 	return *w, nil
 }
@@ -110,13 +110,15 @@ func (s *Site) mayDeclare(w model.WorkloadWrite, next *model.Workload, before *m
 	}
 	switch {
 	case before == nil && next == nil:
-		return refuse(model.QueryNotFound, "no workload %q is registered at this site", w.Workload)
+		return refuse(model.QueryNotFound, "no workload %q is registered in this cluster", w.Workload)
 	case before != nil && !before.Declared:
 		return refuse(model.QueryConflict, "workload %q is registered by its proxy: change it there, or choose another name", w.Workload)
 	}
 	for _, held := range s.namespacesOf(w.Workload, next) {
 		if held == model.SystemNamespace || !slices.Contains(s.cfg.Declarable, held) && !slices.Contains(s.cfg.Declarable, AnyNamespace) {
-			return refuse(model.QueryDenied, "site %s does not allow API registration of workloads in namespace %s: the site's operator can allow it with 'hanse agent --api-workloads %s'",
+			return refuse(model.QueryDenied,
+				"cluster %s does not allow API registration of workloads in namespace %s: "+
+					"its operator can allow it with 'hanse agent --api-workloads %s'",
 				s.cfg.Cluster, held, held)
 		}
 	}
@@ -127,7 +129,8 @@ func (s *Site) mayDeclare(w model.WorkloadWrite, next *model.Workload, before *m
 		return refuse(model.QueryConflict, "workload %q is enrolled as %s/%s: register it with that identity, or choose another name", next.ID, e.Namespace, e.ServiceAccount)
 	}
 	if declared := len(s.workloads(byOperator)); before == nil && declared >= maxDeclared {
-		return refuse(model.QueryConflict, "%d workloads are registered without a proxy, which is the limit: run proxies, or add another site", declared)
+		return refuse(model.QueryConflict, "%d workloads are registered without a proxy, which is the limit: "+
+			"run proxies, or add another cluster", declared)
 	}
 	return nil
 }

@@ -300,7 +300,11 @@ func (s *Site) persist(ctx context.Context) error {
 // flush reports what it cannot write; its error only says that another attempt is due.
 func (s *Site) flush() error {
 	err := errors.Join(s.saveUnenrolled(), s.saveAll(), s.saveDeclared(), s.saveLost())
-	like := model.SiteProblem{Code: model.ProblemDiskFailing, Subject: model.ClusterSubject(s.cfg.Cluster), Text: "site state is not on disk"}
+	like := model.SiteProblem{
+		Code:    model.ProblemDiskFailing,
+		Subject: model.ClusterSubject(s.cfg.Cluster),
+		Text:    "the agent's state is not on disk",
+	}
 	s.cfg.Problems.Registry().Source("workloads/disk", like).Report(err)
 	return err
 }

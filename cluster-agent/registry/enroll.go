@@ -176,7 +176,7 @@ var signingFailures = problems.Threshold{Count: 3, Window: 5 * time.Minute}
 func (s *Site) signingError(workload string, err error) error {
 	s.cfg.Logger.Error("certificate not signed", "workload", workload, "error", err)
 	s.cfg.Problems.Part("signing").Event(signingFailures, "the CA repeatedly fails to sign certificates: "+err.Error())
-	return status.Errorf(codes.Unavailable, "the site's CA cannot sign now: %v", err)
+	return status.Errorf(codes.Unavailable, "the cluster's CA cannot sign now: %v", err)
 }
 
 func (s *Site) diskError(err error) error {
@@ -193,7 +193,8 @@ func (s *Site) checkSecret(req *hansev1.EnrollRequest) error {
 	if t, ok := s.tokens[id]; ok && t.matches(req.GetSecret()) || !ok && id != "" && s.enrolments[req.GetWorkload()].TokenID == id {
 		return nil
 	}
-	return status.Errorf(codes.NotFound, "token is unknown to cluster %s or its secret is wrong: create one at this site's agent", s.cfg.Cluster)
+	return status.Errorf(codes.NotFound,
+		"token is unknown to cluster %s or its secret is wrong: create one at this cluster's agent", s.cfg.Cluster)
 }
 
 // resume returns the enrolment of a workload that has its enrolled key, whatever has become of its token, until model.WorkloadGrace after its last certificate.
@@ -229,7 +230,8 @@ func (s *Site) redeem(tokenID string, u Use, intent *hansev1.EnrollIntent) (enro
 	now := s.cfg.Clock.Now()
 	t, ok := s.tokens[tokenID]
 	if !ok {
-		return enrolment{}, status.Errorf(codes.PermissionDenied, "token %s has expired: create another at the site's agent", tokenID)
+		return enrolment{}, status.Errorf(codes.PermissionDenied,
+			"token %s has expired: create another at the cluster's agent", tokenID)
 	}
 	if err := t.usable(u, now); err != nil {
 		return enrolment{}, err
@@ -306,7 +308,8 @@ func (s *Site) makeRoom(now time.Time) error {
 		}
 	}
 	if len(s.enrolments) >= maxWorkloads {
-		return status.Errorf(codes.ResourceExhausted, "the site has %d workloads, which is the limit: remove some, or add another site", maxWorkloads)
+		return status.Errorf(codes.ResourceExhausted,
+			"the cluster has %d workloads, which is the limit: remove some, or add another cluster", maxWorkloads)
 	}
 	return nil
 }
@@ -349,7 +352,8 @@ func readCSR(der []byte) ([]byte, error) {
 		return nil, status.Errorf(codes.InvalidArgument, "csr is not a PKCS #10 request in DER: %v", err)
 	}
 	if !certifiable(csr.PublicKey) {
-		return nil, status.Error(codes.InvalidArgument, "csr is not for an ECDSA key on P-256 or P-384: the site's CA supports no other key types")
+		return nil, status.Error(codes.InvalidArgument,
+			"csr is not for an ECDSA key on P-256 or P-384: the cluster's CA supports no other key types")
 	}
 	if err := csr.CheckSignature(); err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "csr is not signed by its own key: %v", err)

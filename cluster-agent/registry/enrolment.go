@@ -109,12 +109,14 @@ func (e enrolment) admits(w model.Workload) error {
 			return status.Errorf(codes.PermissionDenied, "service %.63q may not be registered by workload %q: EnrolmentRule %s allows %s", w.Service.Name, e.Workload, e.Rule, e.allowed())
 		}
 		return status.Errorf(codes.PermissionDenied,
-			"service %q may not be registered by workload %q: its token %s allows %s; create a workload token for namespace %q that allows service %q at the site's agent and enroll with it",
+			"service %q may not be registered by workload %q: its token %s allows %s; create a workload token for "+
+				"namespace %q that allows service %q at the cluster's agent and enroll with it",
 			w.Service.Name, e.Workload, e.TokenID, e.allowed(), e.Namespace, w.Service.Name)
 	}
 	if w.Gateway != nil && !e.Gateway {
 		return status.Errorf(codes.PermissionDenied,
-			"workload %q may not be a gateway: its token %s does not allow it; create a gateway token at the site's agent and enroll with it",
+			"workload %q may not be a gateway: its token %s does not allow it; "+
+				"create a gateway token at the cluster's agent and enroll with it",
 			e.Workload, e.TokenID)
 	}
 	return nil

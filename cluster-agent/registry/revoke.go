@@ -60,8 +60,10 @@ func (s *Site) revoke(r model.RevokeRequest) (model.Revoked, error) {
 		next.Tokens, out.Changed = append(next.Tokens, model.RevokedToken{ID: r.Token, At: at}), true
 	}
 	if err := next.CheckLimits(); err != nil || len(next.Workloads)+len(next.Tokens) > maxRevocations {
-		return model.Revoked{}, refuse(model.QueryConflict, "%v: deny the service account with an AuthorizationPolicy, or remove the site with 'hanse leave %s'",
-			cmp.Or(err, fmt.Errorf("the site holds %d revocations, which is the limit", maxRevocations)), s.cfg.Cluster)
+		return model.Revoked{}, refuse(model.QueryConflict,
+			"%v: deny the service account with an AuthorizationPolicy, or remove the cluster with 'hanse leave %s'",
+			cmp.Or(err, fmt.Errorf("the agent holds %d revocations, which is the limit", maxRevocations)),
+			s.cfg.Cluster)
 	}
 	if out.Changed && !r.DryRun {
 		s.unlisted = withUnlisted(s.unlisted, ending, now)
@@ -79,7 +81,7 @@ func (s *Site) toRevoke(r model.RevokeRequest) ([]enrolment, error) {
 	case (r.Workload == "") == (r.Token == ""):
 		return nil, refuse(model.QueryInvalid, "specify either a workload or a token")
 	case r.Token != "" && s.tokens[r.Token] == nil:
-		return nil, refuse(model.QueryNotFound, "there is no workload token %.80q at this site", r.Token)
+		return nil, refuse(model.QueryNotFound, "there is no workload token %.80q in this cluster", r.Token)
 	}
 	out := distinct(slices.DeleteFunc(s.revocable(), func(e enrolment) bool {
 		return e.Workload != r.Workload && (!r.Enrolled || r.Token == "" || e.TokenID != r.Token)
@@ -91,7 +93,8 @@ func (s *Site) toRevoke(r model.RevokeRequest) ([]enrolment, error) {
 		e.UnlistedUntil = s.cfg.Clock.Now().Add(s.cfg.SVIDTTL)
 		out = append(out, e)
 	case !slices.ContainsFunc(s.revoked.Workloads, func(w model.RevokedWorkload) bool { return w.Workload == r.Workload }):
-		return nil, refuse(model.QueryNotFound, "no workload %.80q is enrolled at this site: see 'hanse workload list', or pass --force if it enrolled after the "+
+		return nil, refuse(model.QueryNotFound, "no workload %.80q is enrolled in this cluster: "+
+			"see 'hanse workload list', or pass --force if it enrolled after the "+
 			"backup from which the agent was restored", r.Workload)
 	}
 	return out, nil
@@ -291,7 +294,8 @@ func (s *Site) Recall(published model.Revocations) error {
 	now := s.cfg.Clock.Now()
 	missing := published.Without(s.revoked, now)
 	if !missing.Empty() {
-		s.cfg.Logger.Warn("the federation holds revocations of this site that its data directory lacks; they are in force again",
+		s.cfg.Logger.Warn(
+			"the federation holds revocations of this cluster that its data directory lacks; they are in force again",
 			"workloads", len(missing.Workloads), "tokens", len(missing.Tokens))
 	} else if published.Number <= s.revoked.Number {
 		return nil

@@ -132,7 +132,8 @@ func (s *Site) rule(name string) (policy.EnrolmentRuleSpec, error) {
 	case !ok:
 		return r, status.Errorf(codes.FailedPrecondition, "cluster %s has no EnrolmentRule %.63q", s.cfg.Cluster, name)
 	case s.cfg.Pods != nil:
-		return r, status.Errorf(codes.FailedPrecondition, "cluster %s is a Kubernetes cluster, but EnrolmentRules apply only to VM sites", s.cfg.Cluster)
+		return r, status.Errorf(codes.FailedPrecondition,
+			"cluster %s is a Kubernetes cluster, but EnrolmentRules apply only to VM clusters", s.cfg.Cluster)
 	case !s.opened(r.Namespace):
 		return r, status.Errorf(codes.FailedPrecondition, "the agent of cluster %s does not list namespace %s in --enrolment-namespaces", s.cfg.Cluster, r.Namespace)
 	}

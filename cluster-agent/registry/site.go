@@ -155,7 +155,7 @@ var _ source.Source = (*Site)(nil)
 func New(cfg Config) (*Site, error) {
 	cfg, err := cfg.complete()
 	if err != nil {
-		return nil, fmt.Errorf("vm site: %w", err)
+		return nil, fmt.Errorf("registry of the VM cluster: %w", err)
 	}
 	s := &Site{
 		cfg: cfg, files: newFiles(cfg.Store),
@@ -167,7 +167,7 @@ func New(cfg Config) (*Site, error) {
 		issuersChanged: make(chan struct{}), renewals: newRenewalQueue(),
 	}
 	if err := s.load(); err != nil {
-		return nil, fmt.Errorf("vm site: %w", err)
+		return nil, fmt.Errorf("registry of the VM cluster: %w", err)
 	}
 	return s, nil
 }

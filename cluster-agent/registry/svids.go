@@ -141,7 +141,7 @@ func (v *SVIDs) SignX509(ctx context.Context, req *hansev1.SignX509Request) (*ha
 	// The caller's certificate may be from a compromised CA, and then have any expiry.
 	chain, c, err := s.cfg.Signer.Issue(req.GetCsr(), wanted, min(s.cfg.SVIDTTL, who.certificate.NotAfter.Sub(s.cfg.Clock.Now())))
 	if err != nil {
-		return nil, status.Errorf(codes.Unavailable, "the site's CA cannot sign now: %v", err)
+		return nil, status.Errorf(codes.Unavailable, "the cluster's CA cannot sign now: %v", err)
 	}
 	if err := s.listApplication(who, c); err != nil {
 		return nil, err

@@ -111,7 +111,8 @@ func (s TokenSpec) validate() error {
 		return fmt.Errorf("a gateway's identity is namespace %s, service account %s: leave both empty, not %s/%s",
 			model.SystemNamespace, model.GatewayServiceAccount, s.Namespace, s.ServiceAccount)
 	case !s.Gateway && s.Namespace == model.SystemNamespace:
-		return fmt.Errorf("namespace %s is reserved for the site's own components: choose another", model.SystemNamespace)
+		return fmt.Errorf("namespace %s is reserved for the cluster's own components: choose another",
+			model.SystemNamespace)
 	case s.Gateway && len(s.Services) > 0:
 		return errors.New("a gateway token cannot list services: create a separate token for them")
 	case s.Uses < 0 || s.Uses > MaxTokenUses:
@@ -159,12 +160,14 @@ func (t *storedToken) usable(u Use, now time.Time) error {
 	repeated := t.usedBy(u)
 	switch {
 	case t.Revoked:
-		return status.Errorf(codes.PermissionDenied, "token %s is revoked: create another at the site's agent", t.ID)
+		return status.Errorf(codes.PermissionDenied, "token %s is revoked: create another at the cluster's agent", t.ID)
 	case !repeated && !now.Before(t.ExpiresAt), repeated && t.forgotten(now):
-		return status.Errorf(codes.PermissionDenied, "token %s expired at %s (it is now %s): create another at the site's agent",
+		return status.Errorf(codes.PermissionDenied,
+			"token %s expired at %s (it is now %s): create another at the cluster's agent",
 			t.ID, t.ExpiresAt.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	case !repeated && len(t.UsedBy) >= t.Uses:
-		return status.Errorf(codes.PermissionDenied, "token %s is used up (%d of %d, by %s): create another at the site's agent",
+		return status.Errorf(codes.PermissionDenied,
+			"token %s is used up (%d of %d, by %s): create another at the cluster's agent",
 			t.ID, len(t.UsedBy), t.Uses, t.holders())
 	}
 	return nil

@@ -56,7 +56,7 @@ func (s *Site) orderedToken(o model.WorkloadTokenOrder) (storedToken, error) {
 	case !s.opened(o.Namespace):
 		return storedToken{}, &model.QueryError{Code: model.QueryDenied, Message: fmt.Sprintf(
 			"cluster %s does not let the API create tokens for namespace %s: add it to --enrolment-namespaces of a "+
-				"VM site's agent, or run 'hanse token create workload' on the agent's host",
+				"VM cluster's agent, or run 'hanse token create workload' on the agent's host",
 			s.cfg.Cluster, o.Namespace)}
 	}
 	// The ID is derived, so that a node cannot choose that of another token.

@@ -44,7 +44,7 @@ func (s *Site) addToken(t *storedToken, limit int) error {
 		return nil
 	}
 	if len(s.tokens) >= limit {
-		return fmt.Errorf("the site holds %d tokens, which is the limit: use tokens that allow multiple uses", limit)
+		return fmt.Errorf("the agent holds %d tokens, which is the limit: use tokens that allow multiple uses", limit)
 	}
 	s.tokens[t.ID] = t
 	s.versions.tokens++

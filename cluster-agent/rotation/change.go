@@ -93,7 +93,8 @@ func (r *Rotator) install(keys ca.Keyring, text []byte) (ca.Keyring, error) {
 // warnings names the proxies that would not follow the replacement of a compromised key.
 func (r *Rotator) warnings(action model.CAAction) []string {
 	if action == model.CAReplace && r.Outdated() != nil {
-		return []string{"the agent lacks the CA's current key: after the confirmation, the site's requests fail until each VM's proxy is restarted with a new token"}
+		return []string{"the agent lacks the CA's current key: after the confirmation, " +
+			"the cluster's requests fail until each VM's proxy is restarted with a new token"}
 	}
 	return nil
 }

@@ -41,7 +41,8 @@ func (r *Rotator) outdatedBy(shown model.SignedBundle) error {
 
 func (r *Rotator) outdatedError() error {
 	return fmt.Errorf("the federation has a CA key that the agent lacks, so the agent publishes and signs nothing: restore a backup made after the last rotation. "+
-		"Without one, run 'hanse keys rotate ca %s --compromised': the site's requests then fail until each VM's proxy has a new token", r.cfg.Member.Cluster)
+		"Without one, run 'hanse keys rotate ca %s --compromised': "+
+		"the cluster's requests then fail until each VM's proxy has a new token", r.cfg.Member.Cluster)
 }
 
 // BackupProblems asks for a new backup after a scheduled rotation, which no operator has seen.
@@ -53,6 +54,6 @@ func (r *Rotator) BackupProblems() []model.SiteProblem {
 	}
 	return []model.SiteProblem{{
 		Code: model.ProblemBackupOutdated, Subject: model.ClusterSubject(r.cfg.Member.Cluster),
-		Text: "its CA was rotated at " + stamp(at) + ": an earlier backup of its agent cannot restore the site",
+		Text: "its CA was rotated at " + stamp(at) + ": an earlier backup of its agent cannot restore the cluster",
 	}}
 }

@@ -264,7 +264,8 @@ func (r *Rotator) store(ctx context.Context, keys ca.Keyring) error {
 	// The next step may be due at once.
 	r.Wake()
 	status := keys.Status()
-	r.cfg.Logger.Info("the keys of the site's CA have changed: make a new backup of the agent", "step", status.Step, "fingerprint", status.Fingerprint, "next", status.Next)
+	r.cfg.Logger.Info("the keys of the cluster's CA have changed: make a new backup of the agent",
+		"step", status.Step, "fingerprint", status.Fingerprint, "next", status.Next)
 	return nil
 }
 

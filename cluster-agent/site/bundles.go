@@ -155,7 +155,8 @@ type Forgotten struct {
 // first sight.
 func (c *Core) ForgetBundle(trustDomain string) error {
 	if trustDomain == c.cfg.Member.TrustDomain {
-		return fmt.Errorf("%s is this site's own trust domain: without its bundle all requests within the site would fail", trustDomain)
+		return fmt.Errorf("%s is this cluster's own trust domain: "+
+			"without its bundle all requests within the cluster would fail", trustDomain)
 	}
 	defer c.Save()
 	c.mu.Lock()

@@ -87,7 +87,8 @@ func (c *Core) AcceptCA(trustDomain, fingerprint string) (out Acceptance, err er
 		return out, err
 	}
 	if trustDomain == c.cfg.Member.TrustDomain {
-		return out, fmt.Errorf("%s is this site's own trust domain: run the command at the other clusters' agents", trustDomain)
+		return out, fmt.Errorf("%s is this cluster's own trust domain: run the command at the other clusters' agents",
+			trustDomain)
 	}
 	defer c.Save()
 	c.mu.Lock()

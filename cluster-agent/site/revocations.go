@@ -104,7 +104,8 @@ func (c *Core) revocationProblems() (out []model.SiteProblem) {
 		if kept := h.derived.kept; len(kept) > 0 && c.trusted(h.TrustDomain) {
 			out = append(out, model.SiteProblem{
 				Code: model.ProblemRevocationKept, Subject: model.ClusterSubject(name),
-				Text: fmt.Sprintf("cluster %s no longer lists the revocation of %s; this site still enforces it", name, model.Few(kept, 5)),
+				Text: fmt.Sprintf("cluster %s no longer lists the revocation of %s; this cluster still enforces it",
+					name, model.Few(kept, 5)),
 			})
 		}
 	}

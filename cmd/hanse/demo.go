@@ -30,9 +30,10 @@ func newDemoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Start a small, temporary federation on this machine",
-		Long: `Starts a shop on this machine: a federation node, three sites with one gateway each, an ingress, and six services with
-traffic. It suggests commands to try, and incidents. It takes about ten seconds, and requires Envoy but not root. Everything
-listens on free ports on 127.0.0.1 and is stored in a temporary directory; your contexts and credentials are not touched.
+		Long: `Starts a shop on this machine: a federation node, three clusters with one gateway each, an ingress, and
+six services with traffic. It suggests commands to try, and incidents. It takes about ten seconds, and requires Envoy
+but not root. Everything listens on free ports on 127.0.0.1 and is stored in a temporary directory; your contexts and
+credentials are not touched.
 
 Ctrl-C, SIGTERM or closing the terminal stops all processes and removes the directory. If a run is killed, the next run
 cleans up after it.`,
@@ -146,7 +147,7 @@ func explainDemo(out io.Writer, s *local.Shop, hanse, page string) {
 Visitors reach web and cart through an ingress in eu. web sends requests to cart, which runs in eu and us, and through
 checkout and payments to ledger in ap. Try these from another terminal:
 
-  # Send a request as a visitor: the cart in the ingress's own site responds.
+  # Send a request as a visitor: the cart in the ingress's own cluster responds.
   curl http://%s/cart
 
   # Drain that cart and repeat the request: us responds, through the gateways. 'undrain' reverts this.

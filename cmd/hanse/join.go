@@ -49,7 +49,7 @@ func newJoinCommand() *cobra.Command {
 		Hidden: true,
 		Short:  "Join this machine to a federation with a token",
 		Long: `Reads a token and prints the command that joins with it: 'hanse server --join' for a node, 'hanse agent --token' for a
-cluster or site, or 'hanse proxy --token' for a workload. --run runs that command. Flags after "--" are passed on to it.
+cluster, or 'hanse proxy --token' for a workload. --run runs that command. Flags after "--" are passed on to it.
 Use "-" as the token to read it from standard input, which hides it from other local users.
 
 Create tokens with 'hanse token create'. A Kubernetes cluster joins with 'hanse cluster join'.`,

@@ -29,7 +29,8 @@ func main() {
 func failure(err error) string {
 	text := fmt.Sprintf("hanse: %v", err)
 	if errors.Is(err, client.ErrNoNode) {
-		text += "\ntraffic continues without the nodes: on an agent's host, 'hanse agent status' shows the site's state, and 'hanse agent explain' shows its routing"
+		text += "\ntraffic continues without the nodes: on an agent's host, " +
+			"'hanse agent status' shows the cluster's state, and 'hanse agent explain' shows its routing"
 	}
 	return text
 }

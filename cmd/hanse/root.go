@@ -13,12 +13,12 @@ func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "hanse",
 		Short: "A multi-cluster service mesh for Kubernetes and VMs",
-		Long: `Hanse is a multi-cluster service mesh. It joins Kubernetes clusters and VM sites into a federation with service
+		Long: `Hanse is a multi-cluster service mesh. It joins Kubernetes and VM clusters into a federation with service
 discovery, mTLS through Envoy, and locality-aware routing and failover.
 
 One binary provides all components:
   hanse server    federation node: members, trust and policies (Raft), service catalog (gossip), REST API
-  hanse agent     one per site: joins with a one-time token, connects outbound, configures the site's Envoys
+  hanse agent     one per cluster: joins with a one-time token, connects outbound, configures the cluster's Envoys
   hanse proxy     next to each Envoy: holds the key, health-checks the workload, starts and drains Envoy
   hanse dns       in Kubernetes: DNS server for clusterset.local
   hanse ...       the operator CLI

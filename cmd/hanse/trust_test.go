@@ -58,7 +58,8 @@ func TestTrustListAndForget(t *testing.T) {
 	for line := range strings.Lines(text) {
 		rows = append(rows, strings.Join(strings.Fields(line)[:3], " "))
 	}
-	if want := "TRUST DOMAIN SEQUENCE|asia.example.org 1 sole|eu.example.org 1 pinned|us.example.org 1 introduced"; strings.Join(rows, "|") != want {
+	want := "TRUST DOMAIN SEQUENCE|asia.example.org 1 sole|eu.example.org 1 direct|us.example.org 1 introduced"
+	if strings.Join(rows, "|") != want {
 		t.Errorf("listed:\n%s", text)
 	}
 	text, err = hanse(t, "trust", "list", "--data-dir", dir, "-o", "json")

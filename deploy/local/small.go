@@ -58,7 +58,7 @@ func (s *Small) raise(ctx context.Context, tell func(string), sites []*Site, wor
 	if err := s.join(ctx, sites); err != nil {
 		return err
 	}
-	tell("the sites have joined")
+	tell("the clusters have joined")
 	if err := s.startProxies(ctx, sites, append(workloads, s.CartEU, s.CartUS, s.Web)); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ description: |-
   failover between regions.
 
   The package contains the hanse binary, and systemd units for a federation node
-  (hanse-server), a site's agent (hanse-agent), and the proxy that manages an
+  (hanse-server), a cluster's agent (hanse-agent), and the proxy that manages an
   Envoy (hanse-proxy). None of them is started automatically. A proxy with
   capture starts hanse-capture, which writes its nftables rules.
 

@@ -210,7 +210,7 @@ var suites = []suite{
 	},
 	{
 		target: "e2e-standby",
-		about: "Kill, freeze and cut off a VM site's two agents " +
+		about: "Kill, freeze and cut off a VM cluster's two agents " +
 			"(FAULTS=100, SEED=2, RUN=TestTakeover for one part)",
 		needs:    "Root, Git history",
 		packages: "e2e/standby",
@@ -333,7 +333,7 @@ var suites = []suite{
 	},
 	{
 		target:   "e2e-global",
-		about:    "Test GlobalNames, cluster drains and shared certificates with three sites (RUN=drain for one part)",
+		about:    "Test GlobalNames, cluster drains and shared certificates in three clusters (RUN=drain for one part)",
 		needs:    "`unbound pebble lego`, `kube-apiserver`, etcd",
 		packages: "e2e/global",
 		paths:    "cluster-agent/global cluster-agent/dns/public federation/change/drain",
@@ -437,7 +437,7 @@ var suites = []suite{
 	},
 	{
 		target:   "e2e-relay",
-		about:    "Test sites without an inbound address: relays, and an HTTP proxy",
+		about:    "Test clusters without an inbound address: relays, and an HTTP proxy",
 		needs:    "User namespaces",
 		packages: "e2e/relay",
 		paths:    "proxy/tunnel internal/connect",
@@ -642,7 +642,7 @@ var suites = []suite{
 	},
 	{
 		target:   "bench-relay",
-		about:    "Measure what a relay costs, and how soon its loss or a site's removal takes effect",
+		about:    "Measure what a relay costs, and how soon its loss or a cluster's removal takes effect",
 		packages: "e2e/relay",
 		flags:    "-run '^$' -bench . -benchtime 1x",
 	},

@@ -23,7 +23,7 @@ func (s *story) benchmark(ctx context.Context, changes int) {
 	var others *churn
 	s.tellAll(ctx, []chapter{
 		{"Three federation nodes, one Raft group", s.raiseFederation},
-		{"Three sites join with one-time tokens", s.joinSites},
+		{"Three clusters join with one-time tokens", s.joinSites},
 		{"Gateways and workloads, each with an Envoy of its own", s.startEverything},
 		{"A workload in us becomes unready or ready → the Envoy of web-eu in eu, by its own admin", func(ctx context.Context) error {
 			return s.measureQuiet(ctx, changes)

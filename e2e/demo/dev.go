@@ -15,7 +15,7 @@ import (
 func (s *story) develop(ctx context.Context) bool {
 	s.tellAll(ctx, []chapter{
 		{"Three federation nodes, one Raft group", s.raiseFederation},
-		{"Three sites join with one-time tokens", s.joinSites},
+		{"Three clusters join with one-time tokens", s.joinSites},
 		{"Gateways and workloads, each with an Envoy of its own", s.startEverything},
 	})
 	if s.failed+s.unclear > 0 || ctx.Err() != nil {

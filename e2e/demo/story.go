@@ -32,7 +32,7 @@ type chapter struct {
 func (s *story) tell(ctx context.Context) {
 	s.tellAll(ctx, []chapter{
 		{"Three federation nodes, one Raft group", s.raiseFederation},
-		{"Three sites join with one-time tokens", s.joinSites},
+		{"Three clusters join with one-time tokens", s.joinSites},
 		{"Gateways and workloads, each with an Envoy of its own", s.startEverything},
 		{"Requests across regions, by name, over mTLS", s.callAcross},
 		{"Visitors come in through an ingress", s.openIngress},

@@ -42,7 +42,7 @@ func (d *diagnosis) problem(c Cluster, p model.SiteProblem) {
 		d.add(finding.BundleRefused, p.Subject, bundleDisbelieved, about(c), "rejected by cluster "+string(c.Name))
 	case model.ProblemRemovalKept:
 		d.add(finding.RemovalUndone, p.Subject,
-			"was removed, but a restore made it a member again: only sites that saw the removal still block it",
+			"was removed, but a restore made it a member again: only clusters that saw the removal still block it",
 			about(c), "blocked by cluster "+string(c.Name))
 	case model.ProblemRemovalsHeld:
 		d.add(finding.MassRemovalHeld, p.Subject, p.Text, about(c), said)

@@ -39,7 +39,7 @@ func (s *service) registerAgents(api huma.API) {
 			}{out}, err
 		})
 	huma.Register(api, ofAgents(operation(tag, "get-agent-clock", http.MethodGet, "/v1/agents/{cluster}/clock",
-		"Show a site's agent: its clock, build and certificates")),
+		"Show a cluster's agent: its clock, build and certificates")),
 		func(ctx context.Context, in *agentInput) (*struct{ Body model.AgentClock }, error) {
 			var out model.AgentClock
 			err := s.ask(ctx, model.ClusterName(in.Cluster), model.QueryClock, nil, &out)

@@ -25,7 +25,7 @@ type Resolution struct {
 type SiteResolution struct {
 	Cluster   model.ClusterName     `json:"cluster"`
 	Addresses []model.GlobalAddress `json:"addresses,omitempty"`
-	Problem   string                `json:"problem,omitempty" doc:"Why the site's answer is not known"`
+	Problem   string                `json:"problem,omitempty" doc:"Why the cluster's answer is not known"`
 }
 
 type namedInput struct {

@@ -135,9 +135,9 @@ func limitRefusal(ctx context.Context, err error) error {
 	}
 	switch p.GetStatus() {
 	case http.StatusConflict:
-		return huma.Error409Conflict("a proxy has this workload's name, or the site has too many registrations")
+		return huma.Error409Conflict("a proxy has this workload's name, or the cluster has too many registrations")
 	case http.StatusForbidden:
-		return huma.Error403Forbidden("the site does not list this workload's namespace in --api-workloads")
+		return huma.Error403Forbidden("the cluster's agent does not list this workload's namespace in --api-workloads")
 	}
 	return err
 }

@@ -29,17 +29,18 @@ const (
 
 // NewRevocation names a workload or a workload token to revoke.
 type NewRevocation struct {
-	Cluster  string `json:"cluster,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The site. Required with workload; without it, all sites are searched for the token" example:"eu"`
+	Cluster  string `json:"cluster,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The cluster. Required with workload; without it, all clusters are searched for the token" example:"eu"`
 	Workload string `json:"workload,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The workload to revoke" example:"web-2"`
 	Token    string `json:"token,omitempty" maxLength:"16" pattern:"^([0-9a-f]{16})?$" doc:"The ID of the workload token to revoke"`
 	Enrolled bool   `json:"enrolled,omitempty" doc:"With token: also revoke every workload that it has enrolled"`
-	Force    bool   `json:"force,omitempty" doc:"With workload: revoke the name even if the site's agent has no record of it"`
+	Force    bool   `json:"force,omitempty" doc:"With workload: revoke the name even if the cluster's agent has no record of it"`
 }
 
 func (s *service) registerRevocations(api huma.API) {
 	const tag = "Access"
-	huma.Register(api, described(operation(tag, "list-workload-tokens", http.MethodGet, workloadTokensPath, "List the sites' workload tokens, without their secrets"),
-		"Requires the admin role. All sites' agents are queried; warnings list those that do not respond."),
+	huma.Register(api, described(operation(tag, "list-workload-tokens", http.MethodGet, workloadTokensPath,
+		"List the clusters' workload tokens, without their secrets"),
+		"Requires the admin role. All clusters' agents are queried; warnings list those that do not respond."),
 		func(ctx context.Context, _ *struct{ ReadOptions }) (*struct{ Body model.WorkloadTokens }, error) {
 			if err := callerOf(ctx).May(access.Administer, nil); err != nil {
 				return nil, huma.Error403Forbidden(err.Error())
@@ -47,8 +48,9 @@ func (s *service) registerRevocations(api huma.API) {
 			return &struct{ Body model.WorkloadTokens }{s.workloadTokens(ctx, "")}, nil
 		})
 	huma.Register(api, described(ofAgents(operation(tag, "revoke-workloads", http.MethodPost, "/v1/revocations", "Revoke a workload or a workload token")),
-		"Requires the admin role. The revocation is recorded in the audit log before the site's agent applies it. The response is sent once the other sites have "+
-			"received it; pending lists the sites and proxies that have not."), s.revoke)
+		"Requires the admin role. The revocation is recorded in the audit log before the cluster's agent applies it. "+
+			"The response is sent once the other clusters have received it; "+
+			"pending lists the clusters and proxies that have not."), s.revoke)
 }
 
 func (s *service) memberNames() []model.ClusterName {
@@ -82,7 +84,7 @@ func (s *service) siteOf(ctx context.Context, r NewRevocation) (model.ClusterNam
 	case r.Cluster != "":
 		return model.ClusterName(r.Cluster), nil
 	case r.Workload != "":
-		return "", refuseField("cluster", "workload names are unique only within a site", "give the cluster")
+		return "", refuseField("cluster", "workload names are unique only within a cluster", "give the cluster")
 	}
 	found := s.workloadTokens(ctx, r.Token)
 	switch {
@@ -92,7 +94,8 @@ func (s *service) siteOf(ctx context.Context, r NewRevocation) (model.ClusterNam
 		return "", refuseField("cluster", fmt.Sprintf("clusters %s and %s both claim this token", found.Items[0].Cluster, found.Items[1].Cluster), "give the cluster")
 	case len(found.Warnings) > 0:
 		return "", queryProblem(model.QueryTokens, &model.QueryError{
-			Code: model.QueryDisconnected, Message: "no responding site has workload token " + r.Token + ": " + strings.Join(found.Warnings, "; "),
+			Code:    model.QueryDisconnected,
+			Message: "no responding agent has workload token " + r.Token + ": " + strings.Join(found.Warnings, "; "),
 		})
 	}
 	return "", missing("token", r.Token)

@@ -42,8 +42,9 @@ func (s *service) registerSites(api huma.API) {
 			out, err := page(byKey(items, verdictKey), verdictKey, in.PageOptions, verdictsPath, in.Cluster, in.Prober)
 			return &struct{ Body List[VerdictView] }{out}, err
 		})
-	huma.Register(api, described(operation(tag, "list-workloads", http.MethodGet, workloadsPath, "List the sites' workloads by cluster and ID"),
-		"Nodes know up to 100 workloads of each site, and query the agents of larger sites."),
+	huma.Register(api, described(operation(tag, "list-workloads", http.MethodGet, workloadsPath,
+		"List all workloads by cluster and ID"),
+		"Nodes know up to 100 workloads of each cluster, and query the agents of larger clusters."),
 		func(ctx context.Context, in *options) (*partial[List[WorkloadView]], error) {
 			return s.listWorkloads(ctx, in.Cluster, in.PageOptions)
 		})

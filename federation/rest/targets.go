@@ -24,7 +24,8 @@ type targets struct {
 
 func (s *service) registerTargets(api huma.API) {
 	op := described(operation("Agents", "list-prometheus-targets", http.MethodGet, "/v1/prometheus-targets", "List the agents and proxies that Prometheus can scrape"),
-		"Uses the Prometheus HTTP service discovery format (`http_sd_configs`). Lists the processes of VM sites whose `--health-listen` address is reachable from "+
+		"Uses the Prometheus HTTP service discovery format (`http_sd_configs`). "+
+			"Lists the processes of VM clusters whose `--health-listen` address is reachable from "+
 			"other hosts; by default it is on loopback. In Kubernetes, Prometheus discovers pods itself. If an agent does not respond, its last response is used.")
 	huma.Register(api, op, func(ctx context.Context, _ *struct{ ReadOptions }) (*struct{ Body []TargetGroup }, error) {
 		out := []TargetGroup{}

@@ -16,8 +16,8 @@ import (
 
 // NewWorkloadToken is the request for a token with which machines enroll at a VM site.
 type NewWorkloadToken struct {
-	Cluster        string   `json:"cluster" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"The machine's site" example:"eu"`
-	Namespace      string   `json:"namespace" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"The workload's namespace. The site's agent must list it in --enrolment-namespaces" example:"shop"`
+	Cluster        string   `json:"cluster" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"The machine's cluster" example:"eu"`
+	Namespace      string   `json:"namespace" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"The workload's namespace. The cluster's agent must list it in --enrolment-namespaces" example:"shop"`
 	ServiceAccount string   `json:"serviceAccount,omitempty" maxLength:"253" doc:"The workload's identity in its namespace. Default: default" example:"cart"`
 	Services       []string `json:"services,omitempty" maxItems:"100" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"The services that the workload may register. * means any in the namespace. Default: none, for a client"`
 	Uses           int      `json:"uses,omitempty" minimum:"1" maximum:"10000" doc:"Number of workloads that may enroll with the token. Default 1"`
@@ -41,7 +41,7 @@ type workloadTokenResponse struct {
 
 func (s *service) registerWorkloadTokens(api huma.API) {
 	op := ofAgents(operation("Access", "create-workload-token", http.MethodPost, workloadTokensPath,
-		"Create a token with which a machine enrolls at a VM site"))
+		"Create a token with which a machine enrolls in a VM cluster"))
 	op.DefaultStatus = http.StatusCreated
 	op.Responses = map[string]*huma.Response{"200": {
 		Description: "The token that would be created, in a dry run",
@@ -49,8 +49,8 @@ func (s *service) registerWorkloadTokens(api huma.API) {
 			"application/json": {Schema: &huma.Schema{Ref: schemaPrefix + "CreatedWorkloadToken"}},
 		},
 	}}
-	huma.Register(api, described(op, "Requires the admin role. The site must allow the namespace (hanse agent "+
-		"--enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its "+
+	huma.Register(api, described(op, "Requires the admin role. The agent must allow the namespace (hanse agent "+
+		"--enrolment-namespaces). The token is recorded in the audit log before the cluster's agent stores it. Its "+
 		"secret is shown only once. Tokens for gateways are created only on the agent's host."), s.createWorkloadToken)
 }
 

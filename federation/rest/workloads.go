@@ -20,8 +20,8 @@ const workloadsPath = "/v1/workloads"
 
 // WorkloadInPath are the path parameters that name a workload.
 type WorkloadInPath struct {
-	Cluster  string `path:"cluster" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"The workload's site" example:"eu"`
-	Workload string `path:"workload" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"The workload's name within the site" example:"payments-1"`
+	Cluster  string `path:"cluster" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"The workload's cluster" example:"eu"`
+	Workload string `path:"workload" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"The workload's name within the cluster" example:"payments-1"`
 }
 
 func (p WorkloadInPath) ref() model.Ref {
@@ -39,7 +39,7 @@ type WorkloadDetail struct {
 func (s *service) registerWorkloads(api huma.API) {
 	const tag, object = "Sites", workloadsPath + "/{cluster}/{workload}"
 	huma.Register(api, described(ofAgents(operation(tag, "get-workload", http.MethodGet, object, "Get a workload's registration")),
-		"Queries the site's agent."),
+		"Queries the cluster's agent."),
 		func(ctx context.Context, in *struct {
 			WorkloadInPath
 			ReadOptions
@@ -56,9 +56,10 @@ func (s *service) registerWorkloads(api huma.API) {
 			}}, nil
 		})
 	huma.Register(api, described(ofAgents(operation(tag, "put-workload", http.MethodPut, object, "Register a workload that has no proxy, or change its registration")),
-		"The site's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. The site must allow this (hanse agent "+
-			"--api-workloads). A workload token of the site is still required to obtain the workload's certificate. The change is recorded in the audit log "+
-			"before the agent applies it."),
+		"The cluster's agent keeps the workload registered as ready until it is deleted or a proxy takes it over. "+
+			"The agent must allow this (hanse agent --api-workloads). "+
+			"A workload token of the cluster is still required to obtain the workload's certificate. "+
+			"The change is recorded in the audit log before the agent applies it."),
 		func(ctx context.Context, in *struct {
 			WorkloadInPath
 			WriteOptions

@@ -208,7 +208,7 @@ func (x *explainer) gatewayFacts(cluster model.ClusterName, at string) []string 
 			out = append(out, "unreachable from "+names(g.BadFor))
 		}
 		if g.Draining {
-			out = append(out, "its own site has taken it out of rotation")
+			out = append(out, "its own cluster has taken it out of rotation")
 		}
 		if g.Degraded {
 			out = append(out, "the path to it has much higher latency than before, or packet loss")

@@ -126,7 +126,8 @@ func (x *explainer) gatewayProblems() []string {
 		name := fmt.Sprintf("gateway %s of %s at %s", g.Gateway, g.Cluster, g.Address)
 		switch {
 		case g.Reachable == "bad":
-			out = append(out, fmt.Sprintf("%s is unreachable (%s): check that it is running and that no firewall blocks this site", name, ownProbes(g)))
+			out = append(out, fmt.Sprintf("%s is unreachable (%s): "+
+				"check that it is running and that no firewall blocks this cluster", name, ownProbes(g)))
 		case g.Draining:
 			out = append(out, fmt.Sprintf("%s is out of rotation: it is draining or not ready", name))
 		case g.Degraded:

@@ -192,7 +192,8 @@ func (p *IngressPath) judgeAnnotations(host *snapshot.IngressHost, rule *snapsho
 		guard := authz.Guard{Deny: []authz.Rule{{Requests: reserved}}}
 		allowed := guard.JudgeAddress(v.client, &authz.Request{Method: "GET", Path: v.url.RequestURI()}).Allowed
 		if !allowed || slices.ContainsFunc(host.Expressions(), v.decodedOtherwise) {
-			return "it is denied, because an application may read its path as that of a guarded Ingress"
+			return "it is denied, because an application may read its path as " +
+				"that of an Ingress with access restrictions"
 		}
 	}
 	if s := rule.Ingress; s.Guards() {

@@ -48,8 +48,8 @@ func TestURLOfAnIngressObject(t *testing.T) {
 		{URL: "http://b.example/"}:                            "the response is 404",
 		{URL: "http://a.example/office"}:                      "the source ranges of shop/guarded deny",
 		{URL: "http://a.example/office", Client: "192.0.2.7"}: "the login proxy shop/cart must allow it",
-		{URL: "http://a.example/v1//internal"}:                "that of a guarded Ingress",
-		{URL: "http://a.example/office%2Fx"}:                  "that of a guarded Ingress",
+		{URL: "http://a.example/v1//internal"}:                "that of an Ingress with access restrictions",
+		{URL: "http://a.example/office%2Fx"}:                  "that of an Ingress with access restrictions",
 	} {
 		if got := fmt.Sprint(explain.URL(s, q, time.Time{}, nil)); !strings.Contains(got, want) {
 			t.Errorf("%+v: got %s, want %q", q, got, want)

@@ -117,7 +117,7 @@ func (h ingressHost) withRouteGuards(r *routev3.Route, rule snapshot.CallRule) *
 		return r
 	} else if h.rerouted {
 		return conf.DirectResponse(r.GetMatch(), 503,
-			"hanse: the guards of this Ingress cannot be enforced: "+
+			"hanse: the access restrictions of this Ingress cannot be enforced: "+
 				"move routes that match an authorizer's headers to another host\n")
 	}
 	filters := map[string]*anypb.Any{}

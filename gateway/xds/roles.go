@@ -36,7 +36,7 @@ func (p proxy) build(b *builder) proxyResult {
 	w := use(b, workloadInput(p))
 	// Without its destinations, a capturing proxy would lose the listeners that it has learned.
 	if w == nil || w.Capture != nil && w.Capture.Destinations == nil {
-		b.problem("workload "+p.id, "is not registered at this site")
+		b.problem("workload "+p.id, "is not registered in this cluster")
 		return proxyResult{}
 	}
 	denied := use(b, denials{w.Locality, w.Namespace, w.ServiceAccount})

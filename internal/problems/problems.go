@@ -76,8 +76,10 @@ func (r *Registry) List() (out []model.SiteProblem) {
 func (r *Registry) Texts() []string { return model.ProblemTexts(r.List()) }
 
 var (
-	problemsDesc = process.MetricDesc("reported_problems", "problems that this process currently reports of itself or its site, by their own codes", "code", "severity")
-	passesDesc   = process.MetricDesc("reconcile_total", "passes of a control loop, by result: success or error", "loop", "result")
+	problemsDesc = process.MetricDesc("reported_problems",
+		"problems that this process currently reports of itself or its cluster, by their own codes", "code", "severity")
+	passesDesc = process.MetricDesc("reconcile_total",
+		"passes of a control loop, by result: success or error", "loop", "result")
 )
 
 // Describe sends no description, because codes and loops come and go.

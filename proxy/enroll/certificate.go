@@ -60,7 +60,8 @@ func (c *Client) Ensure(ctx context.Context) error {
 		return nil
 	}
 	if !c.hasToken() {
-		return fmt.Errorf("enroll workload %q: no valid certificate and no token (%w): create a workload token on the site's agent and pass it to this proxy", c.cfg.Workload, err)
+		return fmt.Errorf("enroll workload %q: no valid certificate and no token (%w): "+
+			"create a workload token on the cluster's agent and pass it to this proxy", c.cfg.Workload, err)
 	}
 	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
 	began := c.cfg.Clock.Now()

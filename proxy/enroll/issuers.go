@@ -23,7 +23,7 @@ func (c *Client) followIssuers(ctx context.Context) error {
 	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
 	for ctx.Err() == nil {
 		err := c.watchIssuers(ctx, pauses.Reset)
-		c.cfg.Logger.Debug("not watching the site's CA", "workload", c.cfg.Workload, "error", plain{err})
+		c.cfg.Logger.Debug("not watching the cluster's CA", "workload", c.cfg.Workload, "error", plain{err})
 		if c.mayEnrolAnew(err) {
 			c.enrolAnew(ctx)
 		}

@@ -34,7 +34,7 @@ func (f *Probes) Set(text string) error {
 	}
 	for name, p := range *f {
 		if p.Port == 0 || probers[p.Kind] == nil {
-			return fmt.Errorf("probe %s needs a port, and a kind of http, https, tcp or grpc", name)
+			return fmt.Errorf("kubelet probe %s needs a port, and a kind of http, https, tcp or grpc", name)
 		}
 	}
 	return nil
@@ -80,7 +80,7 @@ func (h *probeHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	if _, logged := h.failing.Swap(name, true); !logged {
-		h.logger.Info("a probe of the application fails", "probe", name, "error", err)
+		h.logger.Info("a kubelet probe of the application fails", "probe", name, "error", err)
 	}
 	status := failedStatus(http.StatusServiceUnavailable)
 	errors.As(err, &status)

@@ -95,7 +95,7 @@ func (p *Supervisor) followRelays(
 			}
 			table, trouble := p.core.Relayed().Relays(), ""
 			if table == nil {
-				trouble = flag + " has no effect, because the site's agent has not confirmed it"
+				trouble = flag + " has no effect, because the cluster's agent has not confirmed it"
 			} else if table.Version != version {
 				if t := resource.ReadTable(table).Relays; t != nil {
 					set(ctx, *t)

@@ -85,7 +85,8 @@ func watch[R proto.Message](ctx context.Context, s server, send func(R) error, b
 func (s server) FetchX509SVID(_ *workload.X509SVIDRequest, stream workload.SpiffeWorkloadAPI_FetchX509SVIDServer) error {
 	return watch(stream.Context(), s, stream.Send, func(now *state) (*workload.X509SVIDResponse, error) {
 		if end := now.expiry(); end.Before(s.source.cfg.Clock.Now()) {
-			return nil, status.Errorf(codes.Unavailable, "the SVID expired at %s, and the site's agent has not renewed it", end.Format(time.RFC3339))
+			return nil, status.Errorf(codes.Unavailable,
+				"the SVID expired at %s, and the cluster's agent has not renewed it", end.Format(time.RFC3339))
 		}
 		roots, domain := now.roots(), now.svid.ID.TrustDomain().IDString()
 		svids := now.x509SVIDs(roots[domain])

@@ -86,7 +86,7 @@ func (s *state) check() error {
 	case s.Denied != "":
 		return status.Error(codes.PermissionDenied, s.Denied)
 	case s.svid == nil:
-		return status.Error(codes.Unavailable, "the site's agent has not issued an SVID yet")
+		return status.Error(codes.Unavailable, "the cluster's agent has not issued an SVID yet")
 	}
 	return nil
 }

@@ -82,7 +82,8 @@ func (s *Source) token(ctx context.Context, cache *tokenCache, audiences []strin
 		case usable:
 			return held.text, nil
 		case !retriable || clock.Sleep(ctx, s.cfg.Clock, tokenRetry) != nil:
-			return "", status.Errorf(codes.Unavailable, "the site's agent did not issue a JWT-SVID: %s", status.Convert(err).Message())
+			return "", status.Errorf(codes.Unavailable,
+				"the cluster's agent did not issue a JWT-SVID: %s", status.Convert(err).Message())
 		}
 	}
 }

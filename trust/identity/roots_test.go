@@ -23,7 +23,7 @@ func TestRoots(t *testing.T) {
 	}{
 		"site's agent":         {are(site.Root()), serve(agent), nil, ""},
 		"one of several roots": {are(other.Root(), site.Root()), serve(agent), nil, ""},
-		"a workload poses":     {are(site.Root()), serve("spiffe://acme/ns/shop/sa/agent"), nil, "neither a federation node nor a site's agent"},
+		"a workload poses":     {are(site.Root()), serve("spiffe://acme/ns/shop/sa/agent"), nil, "a cluster's agent"},
 		"another root":         {are(other.Root()), serve(agent), nil, "unknown authority"},
 		"no roots":             {are(), serve(agent), nil, "root"},
 		"junk":                 {are([]byte("junk")), serve(agent), nil, "trusted roots"},

@@ -124,7 +124,7 @@ func controlPlane(id spiffeid.ID) error {
 	if _, node := model.NodeOfID(id.TrustDomain().Name(), id.String()); node || id.Path() == agent {
 		return nil
 	}
-	return errors.New("it is neither a federation node nor a site's agent")
+	return errors.New("it is neither a federation node nor a cluster's agent")
 }
 
 // AnyNode accepts every node of a federation.

@@ -93,7 +93,8 @@ func (m *move) checkFlags() {
 	for _, container := range m.workload.Spec.Template.Spec.Containers {
 		for _, mount := range container.VolumeMounts {
 			if strings.HasPrefix(mount.MountPath, "/etc/nginx/template") {
-				m.note(m.workload, convert.Looser, "its own template may have guards, which are not carried over")
+				m.note(m.workload, convert.Looser,
+					"its own template may have access restrictions, which are not carried over")
 			}
 		}
 	}
@@ -137,7 +138,8 @@ func (m *move) readConfig() {
 	if m.config == nil {
 		if m.workload == nil || m.flags["configmap"] != "" {
 			m.noteInput(convert.Looser,
-				"the input lacks ingress-nginx's ConfigMap, which may have guards for all Ingresses: pass it too")
+				"the input lacks ingress-nginx's ConfigMap, which may have access restrictions for all Ingresses: "+
+					"pass it too")
 		}
 		return
 	}

@@ -80,7 +80,8 @@ func Make(own string, bundles []model.Bundle) (Desired, error) {
 		})
 	}
 	if out.Roots == "" {
-		return Desired{}, fmt.Errorf("the site's own trust domain %s has no root: the objects in the cluster are left unchanged", own)
+		return Desired{}, fmt.Errorf(
+			"the cluster's own trust domain %s has no root: the objects in the cluster are left unchanged", own)
 	}
 	slices.SortFunc(out.Bundles, func(a, b Bundle) int { return cmp.Compare(a.Name, b.Name) })
 	return out, nil

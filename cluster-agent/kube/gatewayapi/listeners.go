@@ -35,7 +35,8 @@ func (o Objects) addListener(g *Gateway, owner reference, source gatewayv1.Liste
 		l.rejected = fault(gatewayv1.ListenerReasonUnsupportedProtocol, "Protocol %s is not supported: use HTTP, HTTPS, TLS or TCP", l.Protocol)
 	} else if l.Port == healthPort {
 		// Without a protocol, neither Envoy nor the Service gets the port.
-		l.Protocol, l.rejected = "", fault(gatewayv1.ListenerReasonPortUnavailable, "Port %d serves the proxy's probes and metrics: use another", l.Port)
+		l.Protocol, l.rejected = "", fault(gatewayv1.ListenerReasonPortUnavailable,
+			"Port %d serves kubelet probes and metrics: use another", l.Port)
 	}
 	// A filter may be what protects the listener.
 	if source.Filters != nil && len(source.Filters.Requests) > 0 {

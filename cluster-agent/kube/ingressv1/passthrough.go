@@ -43,7 +43,7 @@ func (t *Translation) passthroughObstacle(s *Served, l *policy.ListenerObject, a
 	case !s.allowedBy(l) || slices.ContainsFunc(t.Declared, conflicts):
 		return "conflicts with the Gateway's listener on port 443"
 	case l.ClientCA != "" || l.Invalid != "" || slices.ContainsFunc(all, guarded):
-		return "would bypass the guards of the host"
+		return "would bypass the access restrictions of the host"
 	case slices.ContainsFunc(all, func(at *location) bool { return at.of.Namespace != s.Namespace }):
 		return "would take the requests of another namespace"
 	}

@@ -36,16 +36,18 @@ func NewCommand() *cobra.Command {
 	var o agentOptions
 	cmd := &cobra.Command{
 		Use:   "agent",
-		Short: "Run a site's agent",
-		Long: `The agent joins its site to the federation with a one-time token and only makes outbound connections to it. It is the
-site's CA and workload registry. It publishes exported services, imports those of other clusters, and configures the
-site's Envoys. Its state is stored on disk, so it keeps working without the federation, even after a restart.
+		Short: "Run a cluster's agent",
+		Long: `The agent joins its cluster to the federation with a one-time token and only makes outbound connections
+to it. It is the cluster's CA and workload registry. It publishes exported services, imports those of other clusters,
+and configures the cluster's Envoys. Its state is stored on disk, so it keeps working without the federation, even after
+a restart.
 
 In Kubernetes (--kubernetes), it reads Services, EndpointSlices and ServiceExports from the cluster's API server, writes
 ServiceImports and their derived Services, and stores its identity in Secrets. One agent per cluster is active; the
-others are on standby. A VM site can have a second agent (--standby), which mirrors the active one and takes over from it.
+others are on standby. A VM cluster can have a second agent (--standby), which mirrors the active one and takes over
+from it.
 
-Ports: 7710 for the site's proxies (mTLS), 7711 for health and metrics (loopback), 7712 for sidecar injection.
+Ports: 7710 for proxies (mTLS), 7711 for health and metrics (loopback), 7712 for sidecar injection.
 
 Go profiles (pprof) are served on admin.sock in --data-dir:
   curl --unix-socket admin.sock http://agent/debug/pprof/heap >heap`,
@@ -67,16 +69,19 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
 	f.StringVar(&o.DataDir, "data-dir", "/var/lib/hanse/agent", "directory for the agent's identity, CA, registrations and cache")
 	f.StringVar(&o.Token, "token", "", "join token, needed only once (other local users can read command lines: prefer --token-file or HANSE_TOKEN)")
 	f.StringVar(&o.TokenFile, "token-file", "", "file containing the join token; the agent waits for it to appear, and does not need it after joining")
-	f.BoolVar(&o.Standby, "standby", false, "enroll as the second agent of a VM site, with a token from 'hanse token create standby'")
-	f.StringVar(&o.Cluster, "cluster", "", "name of this cluster or site in the federation")
-	f.StringVar(&o.Region, "region", "", "region of the site")
-	f.StringVar(&o.site.Listen, "listen", "0.0.0.0:7710", "address to listen on for the site's proxies")
-	f.StringVar(&o.site.Advertise, "advertise", "", "host:port at which the site's proxies reach the agent (default: the listen address, or this host's name)")
+	f.BoolVar(&o.Standby, "standby", false,
+		"enroll as the second agent of a VM cluster, with a token from 'hanse token create standby'")
+	f.StringVar(&o.Cluster, "cluster", "", "name of this cluster in the federation")
+	f.StringVar(&o.Region, "region", "", "region of the cluster")
+	f.StringVar(&o.site.Listen, "listen", "0.0.0.0:7710", "address to listen on for the cluster's proxies")
+	f.StringVar(&o.site.Advertise, "advertise", "",
+		"host:port at which the cluster's proxies reach the agent (default: the listen address, or this host's name)")
 	f.StringVar(&o.healthListen, "health-listen", "127.0.0.1:7711", "address for /healthz, /readyz and /metrics (plain HTTP)")
 	f.StringSliceVar(&o.Servers, "server", nil, "gRPC addresses (host:port) of federation nodes (default: those advertised by the federation)")
 	f.StringVar(&o.JWTIssuer, "jwt-issuer", "", "iss claim of JWT-SVIDs: the https URL under which this cluster's OIDC discovery documents are published (default: no claim)")
 	f.DurationVar(&o.SVIDTTL, "svid-ttl", 24*time.Hour, "lifetime of workload certificates; renewal starts after a third of it")
-	f.DurationVar(&o.CARotation, "ca-rotation-interval", 365*24*time.Hour, "age at which the key of the site's CA is rotated; 0 disables automatic rotation")
+	f.DurationVar(&o.CARotation, "ca-rotation-interval", 365*24*time.Hour,
+		"age at which the key of the cluster's CA is rotated; 0 disables automatic rotation")
 	f.BoolVar(&o.TrustConfirmations, "trust-confirmations", false, "accept the CA that a federation admin confirms in place of another cluster's compromised one, "+
 		"without 'hanse trust accept'; a compromised node could then replace any cluster's CA")
 	f.DurationVar(&o.WithdrawTTL, "withdraw-ttl", 10*time.Second,

@@ -57,8 +57,8 @@ where ADDRESS is the ClusterIP of the Service hanse-dns (kubectl -n hanse-system
 Alternatively, CoreDNS can serve the names itself from the same objects: add 'multicluster clusterset.local' to its
 'kubernetes cluster.local clusterset.local' block, and allow it to list and watch ServiceImports.
 
-With --zone, it is instead an authoritative server for the GlobalNames in that zone, at any kind of site. It gets the
-answers from the site's agent, and keeps serving the last ones without it, also after a restart.
+With --zone, it is instead an authoritative server for the GlobalNames in that zone, in any kind of cluster. It gets the
+answers from the cluster's agent, and keeps serving the last ones without it, also after a restart.
 
 Ports: 8053 for queries (UDP, TCP), 8054 for health and metrics (loopback).`,
 		Example: `  hanse dns                                                         # in a pod

@@ -63,7 +63,8 @@ Ports: 7730 for keys (mTLS), 7731 for health and metrics (loopback).`,
 	f.StringVar(&o.dataDir, "data-dir", "/var/lib/hanse/ingress-controller", "directory for the controller's own key and certificate")
 	f.StringVar(&o.agent, "agent", "hanse-agent."+model.SystemNamespace+".svc:7710", "host:port of the cluster's agent")
 	f.StringVar(&o.accountToken, "service-account-token", "/var/run/hanse/identity/token", "file containing a projected service account token with audience "+model.TokenAudience)
-	f.StringVar(&o.siteRoots, "site-roots", "/var/run/hanse/identity/roots.pem", "PEM file with the site's root certificates")
+	f.StringVar(&o.siteRoots, "site-roots", "/var/run/hanse/identity/roots.pem",
+		"PEM file with the cluster's root certificates")
 	f.StringVar(&o.listen, "listen", ":7730", "address at which proxies fetch their keys")
 	f.StringVar(&o.healthListen, "health-listen", "127.0.0.1:7731", "address for /healthz, /readyz and /metrics (plain HTTP)")
 	return cmd

@@ -22,7 +22,8 @@ type ruleOptions struct {
 
 func (o *ruleOptions) bind(f *pflag.FlagSet) {
 	f.StringVar(&o.Rule, "enrolment-rule", "", "instead of --token: the EnrolmentRule that admits and names this machine; requires --agent, --site-pin, and an identity token or certificate")
-	f.StringVar(&o.sitePin, "site-pin", "", "with --enrolment-rule: SHA-256 of a root certificate of the site, from 'hanse trust list'")
+	f.StringVar(&o.sitePin, "site-pin", "",
+		"with --enrolment-rule: SHA-256 of a root certificate of the cluster, from 'hanse trust list'")
 	f.StringVar(&o.TokenFile, "identity-token-file", "", "with --enrolment-rule: file containing the machine's JWT")
 	f.StringVar(&o.TokenCommand, "identity-token-command", "", "with --enrolment-rule: shell command that prints the machine's JWT within 30s")
 	f.StringVar(&o.CertificateFile, "identity-cert", "", "with --enrolment-rule: PEM file with the machine's certificate and intermediates")
@@ -55,7 +56,8 @@ func (o *proxyOptions) validateRule() error {
 	case min(len(r.TokenFile), 1)+min(len(r.TokenCommand), 1)+min(len(r.CertificateFile), 1) != 1:
 		return process.UsageError("--enrolment-rule requires exactly one of --identity-token-file, --identity-token-command and --identity-cert")
 	case r.pin() == nil:
-		return process.UsageError("--site-pin %.100q is not a SHA-256 fingerprint: copy one of the site's own from 'hanse trust list' on the agent's host", r.sitePin)
+		return process.UsageError("--site-pin %.100q is not a SHA-256 fingerprint: "+
+			"copy one of the cluster's own from 'hanse trust list' on the agent's host", r.sitePin)
 	}
 	if err := model.ValidateLabel("--enrolment-rule", r.Rule); err != nil {
 		return process.UsageError("%w", err)

@@ -79,12 +79,15 @@ func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	f.StringVar(&o.token, "token", "", "workload token from 'hanse token create workload', needed only once (other local users can read command lines: prefer --token-file or HANSE_TOKEN)")
 	f.StringVar(&o.tokenFile, "token-file", "", "file containing the workload token; the proxy waits for it to appear, and does not need it once it has a certificate")
 	f.StringVar(&o.accountToken, "service-account-token", "", "in a Kubernetes pod, instead of --token: file containing a projected service account token with audience "+model.TokenAudience)
-	f.StringVar(&o.siteRoots, "site-roots", "", "PEM file with the site's root certificates, for --service-account-token; the agent publishes them in the ConfigMap hanse-roots")
-	f.StringVar(&o.agent, "agent", "", "host:port of the site's agent, or a comma-separated list with its standby "+
+	f.StringVar(&o.siteRoots, "site-roots", "", "PEM file with the cluster's root certificates, "+
+		"for --service-account-token; the agent publishes them in the ConfigMap hanse-roots")
+	f.StringVar(&o.agent, "agent", "", "host:port of the cluster's agent, or a comma-separated list with its standby "+
 		"(default: from the token, or with --service-account-token "+defaultPodAgent+")")
-	f.StringVar(&o.name, "name", "", "name of this workload, unique within the site (derived from the pod with --service-account-token, and from the proof with --enrolment-rule)")
+	f.StringVar(&o.name, "name", "", "name of this workload, unique within the cluster (derived from the pod with "+
+		"--service-account-token, and from the proof with --enrolment-rule)")
 	f.StringVar(&o.locality, "locality", "", "locality of the workload: REGION or REGION/ZONE (with --service-account-token, omitted parts come from the pod's node)")
-	f.StringVar(&o.address, "address", os.Getenv(podIPVariable), "IP address at which the site's other Envoys and gateways reach this one (default: $"+podIPVariable+")")
+	f.StringVar(&o.address, "address", os.Getenv(podIPVariable),
+		"IP address at which the cluster's other Envoys and gateways reach this one (default: $"+podIPVariable+")")
 	f.Uint16Var(&o.inboundPort, "inbound-port", 7721, "port on which Envoy accepts mTLS")
 	f.StringVar(&o.inboundBind, "inbound-bind", "", "address on which Envoy listens (default: --address)")
 	f.StringVar(&o.service, "service", "", "service that the workload provides, in the token's namespace; empty for a client-only workload")
@@ -99,7 +102,8 @@ func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	f.StringVar(&o.podIPs, "pod-ips", "", "with --capture in a pod: its IP addresses, one for each family (default: --address)")
 	f.StringVar(&o.tlsDir, "tls-dir", "", "directory with the certificates that Gateways and ExternalServices name, as NAMESPACE/NAME/tls.crt and tls.key, or in the layout of certbot or lego; reloaded when they change")
 	f.StringVar(&o.check, "check", "", "health check: kind=http|tcp|grpc|command,target=HOST:PORT,path=/…,status=200-399,service=…,command=…,interval=1s,timeout=1s,healthy=1,unhealthy=1")
-	f.Var(&o.probes, "probes", "with --capture in a pod: the application's probes and lifecycle hooks, which the proxy sends for the kubelet (set by injection)")
+	f.Var(&o.probes, "probes", "with --capture in a pod: the application's kubelet probes and lifecycle hooks, "+
+		"which the proxy sends for the kubelet (set by injection)")
 	f.BoolVar(&o.gateway, "gateway", false, "run an east-west gateway instead of a sidecar")
 	f.StringVar(&o.gatewayBind, "gateway-listen", "0.0.0.0:7722", "address on which the gateway listens")
 	f.StringVar(&o.gatewayAdv, "gateway-advertise", "", "host:port at which other clusters reach the gateway: an IP or a host name (default: --address and the listen port)")
@@ -130,7 +134,8 @@ func (o *proxyOptions) workload(namespace string) (model.Workload, error) {
 		}
 	}
 	if net.ParseIP(o.address) == nil {
-		return model.Workload{}, process.UsageError("--address %q is not an IP address: specify this machine's address within the site", o.address)
+		return model.Workload{}, process.UsageError(
+			"--address %q is not an IP address: specify this machine's address within the cluster", o.address)
 	}
 	w := model.Workload{
 		ID: o.name, Namespace: namespace, Locality: locality, Address: o.address, InboundPort: o.inboundPort,

@@ -38,7 +38,8 @@ func (o *proxyOptions) validateProof() error {
 	case o.token != "" || o.tokenFile != "":
 		return process.UsageError("--service-account-token cannot be combined with --token or --token-file: a pod needs no workload token")
 	case o.siteRoots == "":
-		return process.UsageError("--site-roots is not set: specify the file with the site's root certificates, which the agent publishes in the ConfigMap hanse-roots")
+		return process.UsageError("--site-roots is not set: specify the file with the cluster's root certificates, " +
+			"which the agent publishes in the ConfigMap hanse-roots")
 	}
 	return nil
 }

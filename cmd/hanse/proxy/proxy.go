@@ -29,18 +29,18 @@ func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "proxy",
 		Short: "Run and configure Envoy for a workload or gateway",
-		Long: `The proxy holds the workload's private key, obtains its certificate from the site's agent, and registers and
-health-checks the workload. It starts and drains Envoy, and relays and caches Envoy's configuration. If the agent is
-unreachable, the proxy uses its cached state, even after a restart. Envoy keeps running if the proxy exits.
+		Long: `The proxy holds the workload's private key, obtains its certificate from the cluster's agent, and
+registers and health-checks the workload. It starts and drains Envoy, and relays and caches Envoy's configuration. If
+the agent is unreachable, the proxy uses its cached state, even after a restart. Envoy keeps running if the proxy exits.
 
 A workload leaves rotation as soon as its health check fails, and returns as soon as it passes. If it fails repeatedly
 within a minute (flapping), it must first stay healthy for a while: 1s after the second failure, increasing to 30s.
 
 In a Kubernetes pod, the proxy authenticates with the pod's service account instead of a workload token. Set
---service-account-token to a projected token with audience hanse, and --site-roots to the site's root certificates. The
-workload is named after the pod, and may serve the Services that have the pod as an endpoint. Gateways use the service
-account gateway in hanse-system. Egress gateways use the service account egress: in hanse-system for the whole cluster,
-or in another namespace for that namespace only.
+--service-account-token to a projected token with audience hanse, and --site-roots to the cluster's root certificates.
+The workload is named after the pod, and may serve the Services that have the pod as an endpoint. Gateways use the
+service account gateway in hanse-system. Egress gateways use the service account egress: in hanse-system for the whole
+cluster, or in another namespace for that namespace only.
 
 Ports: 7721 for mTLS from other Envoys, 7722 for the gateway, 7720 for health and metrics (loopback).
 

@@ -31,5 +31,6 @@ func printGrants(w io.Writer, grants []backup.Grant, done bool) {
 	if done {
 		advice = "Once the node is running, revoke any that should not have access: 'hanse leave NAME', 'hanse token revoke ID', 'hanse delete KIND/NAME'."
 	}
-	_, _ = fmt.Fprintln(w, advice+"\nSites that saw a cluster's removal keep rejecting it, and 'hanse check' reports this.")
+	_, _ = fmt.Fprintln(w,
+		advice+"\nMembers that saw a cluster's removal keep rejecting it, and 'hanse check' reports this.")
 }

@@ -31,7 +31,7 @@ func newRecoverCommand() *cobra.Command {
 		Short: "Recover the federation from this node after a permanent loss of quorum",
 		Long: `Makes this node, a voter or a replica, the federation's only voter, using the state on its disk. Changes that never
 reached this disk are lost. The other nodes are removed, and each must rejoin as a new node, with its own token and an
-empty --data-dir. Sites and their agents remain members. All tokens are revoked, except for those in --keep-tokens,
+empty --data-dir. Clusters and their agents remain members. All tokens are revoked, except for those in --keep-tokens,
 because the lost changes may include revocations.
 
 Stop the node first. If several nodes survived, recover only the one with the latest log: run --dry-run on each, and
