@@ -3,11 +3,14 @@ package topology
 import (
 	"fmt"
 	"slices"
+
+	"github.com/hanse-mesh/hanse/internal/nodename"
 )
 
 // runs reports whether a node's name is one that 'hanse install' gives in a cluster.
 func runs(cluster, node string) bool {
-	return slices.Contains(Record{Cluster: cluster, Nodes: fewestVoters}.NodeNames(), node)
+	owner, named := nodename.Cluster(node)
+	return named && owner == cluster
 }
 
 // Covers reports whether a list of clusters and nodes has a node, or its cluster.

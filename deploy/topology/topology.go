@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/nodename"
 )
 
 const (
@@ -99,7 +100,7 @@ type Record struct {
 }
 
 // NodeName returns the name of the cluster's n-th federation node.
-func (r Record) NodeName(n int) string { return fmt.Sprintf("%s-%d", r.Cluster, n) }
+func (r Record) NodeName(n int) string { return nodename.Of(r.Cluster, n) }
 
 // NodeNames returns the names of the cluster's federation nodes.
 func (r Record) NodeNames() (names []string) {

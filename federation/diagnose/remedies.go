@@ -6,6 +6,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/finding"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/nodename"
 )
 
 // fitRemedies adapts each finding's remedy to the way in which its subject was installed.
@@ -15,8 +16,8 @@ func (d *diagnosis) fitRemedies() {
 	// A node that is down cannot say how it was installed, but its name does.
 	installed := map[model.ClusterName]bool{}
 	for _, n := range nodes {
-		if cluster, named := clusterOfNode(n.Name); named && managed {
-			installed[cluster] = true
+		if cluster, named := nodename.Cluster(n.Name); named && managed {
+			installed[model.ClusterName(cluster)] = true
 		}
 	}
 	kubernetes := map[model.ClusterName]bool{}
@@ -26,8 +27,8 @@ func (d *diagnosis) fitRemedies() {
 	for _, f := range d.found {
 		clusters := f.Clusters
 		if node, isNode := strings.CutPrefix(f.Subject, "node/"); isNode {
-			cluster, _ := clusterOfNode(node)
-			clusters = []model.ClusterName{cluster}
+			cluster, _ := nodename.Cluster(node)
+			clusters = []model.ClusterName{model.ClusterName(cluster)}
 		}
 		switch k := finding.Of(f.Code); {
 		case !allIn(kubernetes, clusters):
@@ -40,16 +41,6 @@ func (d *diagnosis) fitRemedies() {
 			f.Remedy = k.InKubernetes
 		}
 	}
-}
-
-// clusterOfNode reads a node's name as 'hanse install' gives it.
-func clusterOfNode(name string) (model.ClusterName, bool) {
-	for _, ordinal := range []string{"-0", "-1", "-2"} {
-		if cluster, found := strings.CutSuffix(name, ordinal); found {
-			return model.ClusterName(cluster), true
-		}
-	}
-	return "", false
 }
 
 func allIn(set map[model.ClusterName]bool, clusters []model.ClusterName) bool {

@@ -60,7 +60,7 @@ var rules = []rule{
 		"federation/change/impact",
 	}},
 	{path: "federation/diagnose", pure: true, ours: []string{
-		"api/model", "api/policy/...", "federation/access", "federation/view", "gateway/route",
+		"api/model", "api/policy/...", "federation/access", "federation/view", "gateway/route", "internal/nodename",
 	}},
 	{path: "federation/change/analyze", pure: true, ours: []string{
 		"api/model", "federation/view", "api/policy/...", "trust/authz", "gateway/route", "gateway/snapshot",
@@ -132,7 +132,10 @@ var rules = []rule{
 	{path: "gateway/capture", pure: true, ours: []string{"api/model", "internal/treap"}},
 	{path: "gateway/capture/nft", ours: []string{"gateway/capture", "internal/..."}},
 	{path: "gateway/route", pure: true, ours: []string{"api/...", "trust/authz"}},
-	{path: "gateway/snapshot", pure: true, ours: []string{"api/...", "trust/authz", "gateway/capture", "gateway/route", "internal/treap", "internal/immutable"}},
+	{path: "gateway/snapshot", pure: true, ours: []string{
+		"api/...", "trust/authz", "gateway/capture", "gateway/reflex", "gateway/route", "internal/treap",
+		"internal/immutable",
+	}},
 	{path: "gateway/explain", pure: true, ours: []string{
 		"api/...", "trust/authz", "gateway/capture", "gateway/reflex", "gateway/route", "gateway/snapshot",
 	}},
@@ -208,7 +211,8 @@ var rules = []rule{
 	{path: "gateway/telemetry", ours: []string{"gateway/accesslog", "internal/..."}},
 	{path: "gateway/tap", ours: []string{"api/model", "gateway/accesslog"}},
 	{path: "proxy/health", ours: []string{"internal/..."}},
-	{path: "proxy/envoy", ours: []string{"internal/..."}},
+	{path: "proxy/envoy/shm", pure: true},
+	{path: "proxy/envoy", ours: []string{"proxy/envoy/shm", "internal/..."}},
 
 	{path: "cluster-agent/agent", ours: []string{"api/...", "trust/...", "gateway/...", "cluster-agent/...", "internal/..."}},
 	{path: "cluster-agent/kube", ours: []string{"api/model", "gateway/snapshot", "cluster-agent/...", "internal/..."}},
@@ -318,6 +322,7 @@ var rules = []rule{
 	{path: "internal/connect", ours: []string{"internal/process"}},
 	{path: "internal/chance", pure: true},
 	{path: "internal/milestones", pure: true},
+	{path: "internal/nodename", pure: true},
 	{path: "internal/otlp", pure: true},
 	{path: "internal/redact", pure: true},
 	{path: "internal/userfile", ours: []string{"internal/textfile"}},
@@ -374,7 +379,7 @@ var rules = []rule{
 		"api/model", "api/policy", "cluster-agent/store", "deploy/helm", "deploy/pods", "federation/node",
 		"gateway/capture", "internal/process", "trust/bundle", "trust/ca",
 	}},
-	{path: "deploy/topology", pure: true, ours: []string{"api/model"}},
+	{path: "deploy/topology", pure: true, ours: []string{"api/model", "internal/nodename"}},
 	{path: "deploy/selftest/plan", pure: true, ours: []string{"api/model", "api/policy", "gateway/capture", "federation/diagnose", "cluster-agent/kube/inject"}},
 	{path: "deploy/selftest/probe", ours: []string{"deploy/selftest/plan", "internal/..."}},
 	{path: "deploy/selftest", ours: []string{
@@ -385,7 +390,7 @@ var rules = []rule{
 		"api/model", "deploy/contexts", "deploy/helm", "deploy/install", "deploy/pods", "deploy/selftest/...",
 		"deploy/topology", "federation/backup", "federation/node", "trust/ca", "trust/token", "internal/process",
 	}},
-	{path: "deploy/local", ours: []string{"internal/fleet", "internal/freeport"}},
+	{path: "deploy/local", ours: []string{"internal/fleet", "internal/freeport", "proxy/envoy/shm"}},
 	{path: "tools/openapi", ours: []string{"api/policy", "federation/rest"}},
 	{path: "deploy/...", ours: []string{"deploy/..."}},
 	{path: "tools/..."},

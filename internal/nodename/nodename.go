@@ -1,0 +1,25 @@
+// Package nodename owns the names that 'hanse install' gives federation nodes: the cluster's name and the ordinal of
+// the node's pod. The installer writes them, and the diagnosis reads them, because a node that is down cannot say
+// where it runs.
+package nodename
+
+import (
+	"fmt"
+	"strings"
+)
+
+// mostPerCluster is the number of nodes in the only cluster of a federation.
+const mostPerCluster = 3
+
+// Of returns the name of a cluster's node.
+func Of(cluster string, ordinal int) string { return fmt.Sprintf("%s-%d", cluster, ordinal) }
+
+// Cluster is the inverse of Of. It returns false for a name that 'hanse install' does not give.
+func Cluster(node string) (string, bool) {
+	for ordinal := range mostPerCluster {
+		if cluster, found := strings.CutSuffix(node, Of("", ordinal)); found {
+			return cluster, true
+		}
+	}
+	return "", false
+}
