@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/policy"
-	"github.com/hanse-mesh/hanse/gateway/reflex"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
@@ -55,7 +54,7 @@ func (x *explainer) refusals() []string {
 		return []string{forbidden + "a TrafficPolicy sets a retry budget"}
 	}
 	verdict := func(rule policy.HTTPRouteRule) string {
-		if why := x.pinnedBecause(rule); why != "" {
+		if why := snapshot.PinnedBecause(rule, x.retry); why != "" {
 			return forbidden + why
 		}
 		return allowed
@@ -73,22 +72,4 @@ func (x *explainer) refusals() []string {
 		}
 	}
 	return out
-}
-
-// pinnedBecause returns the reason why a rule's requests must not be refused; empty if there is none.
-func (x *explainer) pinnedBecause(rule policy.HTTPRouteRule) string {
-	const needed = reflex.LastAttempt - 1
-	retry := rule.Retry
-	if retry == nil {
-		retry = &policy.HTTPRouteRetry{Attempts: x.retry.Attempts}
-	}
-	switch {
-	case rule.SessionPersistence != nil:
-		return "the rule has session persistence"
-	case retry.Attempts != nil && *retry.Attempts < needed:
-		return fmt.Sprintf("retry.attempts is %d, and a refusal needs %d", *retry.Attempts, needed)
-	case retry.Backoff != "" && policy.Duration(retry.Backoff).Length() != reflex.Backoff:
-		return "the rule sets retry.backoff"
-	}
-	return ""
 }
