@@ -95,8 +95,6 @@ func runDemo(ctx context.Context, out io.Writer, envoyBinary string) (err error)
 	}()
 	f, err := local.New(local.Config{
 		Name: "hanse.demo", Hanse: self, Envoy: envoyBinary, App: []string{self, "demo", "app"}, Dir: folder.Path,
-		// The proxies end by SIGKILL, and would leave the shared memory for hot restarts behind.
-		ProxyFlags: []string{"--handover-time=0s"},
 	})
 	if err != nil {
 		return err

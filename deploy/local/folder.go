@@ -3,6 +3,7 @@ package local
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -11,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/hanse-mesh/hanse/internal/fleet"
+	"github.com/hanse-mesh/hanse/proxy/envoy/shm"
 )
 
 // lockFile is locked for as long as a temporary folder's owner lives.
@@ -121,8 +123,19 @@ func endUsers(path string) error {
 	}
 }
 
+// removeSharedMemory removes the shared memory of the Envoys below a directory, which killed proxies leave behind.
+func removeSharedMemory(dir string) {
+	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Name() == "envoy" {
+			_ = os.Remove(shm.Path(path))
+		}
+		return nil
+	})
+}
+
 // removeAll removes a folder. A process that was just killed may have been about to write there.
 func removeAll(path string) error {
+	removeSharedMemory(path)
 	err := os.RemoveAll(path)
 	for range 5 {
 		if err == nil {

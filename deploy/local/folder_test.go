@@ -1,12 +1,16 @@
 package local
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/hanse-mesh/hanse/internal/fixture"
+	"github.com/hanse-mesh/hanse/proxy/envoy/shm"
 )
 
 func TestOnlyWhatWasLeftIsRemoved(t *testing.T) {
@@ -49,6 +53,18 @@ func TestOnlyWhatWasLeftIsRemoved(t *testing.T) {
 	}
 	if _, err := os.Stat(lives.Path); err == nil {
 		t.Error("a folder outlives its removal")
+	}
+}
+
+func TestAKilledEnvoysSharedMemoryIsRemoved(t *testing.T) {
+	folder := fixture.Must(NewFolder("hanse-test-"))
+	dir := filepath.Join(folder.Path, "cart-1", "envoy")
+	memory := shm.Path(dir)
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(memory, nil, 0o600), folder.Remove()); err != nil {
+		t.Fatal(err)
+	}
+	if os.Remove(memory) == nil {
+		t.Errorf("%s outlives the directory", memory)
 	}
 }
 

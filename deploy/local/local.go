@@ -31,8 +31,6 @@ type Config struct {
 	Dir string
 	// Traces is the address of the collector that gets the nodes' traces; empty for none.
 	Traces string
-	// ProxyFlags are further flags of every proxy.
-	ProxyFlags []string
 }
 
 // Federation is the processes of a federation, with their ports and folders.

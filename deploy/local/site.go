@@ -86,5 +86,5 @@ func (f *Federation) StartProxy(name, health, token string, flags ...string) err
 	return f.Start(name, slices.Concat([]string{
 		f.Hanse, "proxy", "--data-dir", f.Data(name), "--name", name, "--token", token,
 		"--envoy", f.Envoy, "--concurrency", "1", "--health-listen", health, "--address", f.host.address(),
-	}, f.ProxyFlags, flags)...)
+	}, flags)...)
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"os"
 	"os/exec"
@@ -14,6 +13,7 @@ import (
 	"strconv"
 
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/proxy/envoy/shm"
 )
 
 // A hot restart replaces an Envoy without closing its listeners: the new process, of the next epoch, takes the sockets over from its parent, which drains.
@@ -25,12 +25,8 @@ const noEpoch = -1
 
 const epochFlag = "--restart-epoch"
 
-// baseID separates the shared memory of this Envoy from that of others on the machine. Envoy multiplies it by ten.
-func (p *Process) baseID() uint32 { return crc32.ChecksumIEEE([]byte(p.cfg.Dir)) % 100_000_000 }
-
-func (p *Process) sharedMemoryPath() string {
-	return fmt.Sprintf("/dev/shm/envoy_shared_memory_%d", 10*p.baseID())
-}
+func (p *Process) baseID() uint32           { return shm.BaseID(p.cfg.Dir) }
+func (p *Process) sharedMemoryPath() string { return shm.Path(p.cfg.Dir) }
 
 // hotSocketPrefix is in our directory, because any local user could ask the default abstract sockets for the listeners.
 func (p *Process) hotSocketPrefix() string { return filepath.Join(p.cfg.Dir, "hot") }
