@@ -98,7 +98,7 @@ func (w *trustWorld) startAgent() {
 	w.must(a.openSite(ctx))
 	a.core, w.out = w.loadCore(w.eu, w.dir)
 	a.assembleServing()
-	a.assembleUplink(fixture.Must(openEpochs(a.files)))
+	a.assembleUplink(fixture.Must(a.files.OpenEpochs()))
 	rotated := &rotatedSite{authority: a.authority, policyFederation: a.federation(), site: a.site}
 	a.authority.rotator = rotation.New(rotation.Config{
 		Member: a.member, Site: followedSite{rotatedSite: rotated}, Signer: a.authority.siteCA,

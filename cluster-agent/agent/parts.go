@@ -24,6 +24,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/rotation"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/cluster-agent/taps"
 	"github.com/hanse-mesh/hanse/cluster-agent/uplink"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
@@ -141,7 +142,7 @@ func (a *agentParts) assemble(ctx context.Context) error {
 	if err := a.core.Load(); err != nil {
 		return err
 	}
-	counter, err := openEpochs(a.files)
+	counter, err := a.files.OpenEpochs()
 	if err != nil {
 		return err
 	}
@@ -168,7 +169,7 @@ func (a *agentParts) assembleServing() {
 }
 
 // assembleUplink makes the session with the federation, and the parts that handle its messages.
-func (a *agentParts) assembleUplink(counter *epochs) {
+func (a *agentParts) assembleUplink(counter *store.Epochs) {
 	var random [16]byte
 	_, _ = rand.Read(random[:]) // It never fails.
 	a.instance = hex.EncodeToString(random[:])

@@ -135,21 +135,3 @@ func (s *Store) ReadChain(name string) ([][]byte, error) { return identity.LoadC
 func (s *Store) WriteChain(name string, chain [][]byte) error {
 	return s.WriteBytes(name, pemtext.Encode(chain...))
 }
-
-// LoadEpoch returns the counter of publishing epochs, or 0 if none is stored. A corrupt one is an error, because
-// with 0 nodes would take older records for newer ones.
-func (s *Store) LoadEpoch() (uint64, error) {
-	data, err := s.Read(EpochFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, err
-	}
-	return epochOf(data)
-}
-
-// StoreEpoch returns when the counter is on disk.
-func (s *Store) StoreEpoch(epoch uint64) error {
-	return s.WriteBytes(EpochFile, fmt.Appendln(nil, epoch))
-}

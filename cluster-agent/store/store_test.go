@@ -91,7 +91,7 @@ func TestConcurrentWritesAreNoDamage(t *testing.T) {
 	for writer := range 4 {
 		writers.Go(func() {
 			for i := range 10 {
-				written := s.StoreEpoch(uint64(10*writer + i))
+				written := s.WriteBytes(store.EpochFile, fmt.Appendln(nil, 10*writer+i))
 				_, err := s.Snapshot(store.Identity, nil)
 				if written != nil || err != nil {
 					t.Error(written, err)
@@ -166,28 +166,6 @@ func TestEveryFileOfEveryReleaseIsIntact(t *testing.T) {
 		})
 		if err != nil {
 			t.Errorf("format %s: %v", r.Format, err)
-		}
-	}
-}
-
-func TestEpochsOnDisk(t *testing.T) {
-	dir := t.TempDir()
-	s := open(dir)
-	if got, err := s.LoadEpoch(); got != 0 || err != nil {
-		t.Errorf("without a file: %d, %v", got, err)
-	}
-	for _, epoch := range []uint64{1, 7, 1<<64 - 1} {
-		if err := s.StoreEpoch(epoch); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := s.LoadEpoch(); got != epoch || err != nil {
-			t.Errorf("stored %d, got %d, %v", epoch, got, err)
-		}
-	}
-	for _, damaged := range []string{"", "seven", "-1", "18446744073709551616"} {
-		storetest.Plant(t, dir, store.EpochFile, []byte(damaged))
-		if got, err := s.LoadEpoch(); err == nil {
-			t.Errorf("%q is taken for epoch %d", damaged, got)
 		}
 	}
 }
