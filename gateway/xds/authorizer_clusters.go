@@ -7,7 +7,6 @@ import (
 	upstreamhttpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
@@ -34,7 +33,8 @@ type authorizerUpstream struct {
 }
 
 func (u authorizerUpstream) build(b *builder) none {
-	b.offerAs(u.name, u.sni, u.from, askAgain, func(a route.Assignment) route.Assignment { return a })
+	// Replacing the cluster would reset the checks in flight.
+	b.offerVariant(clusterVariant{name: u.name, sni: u.sni, from: u.from, change: askAgain, lasting: true})
 	return none{}
 }
 

@@ -49,7 +49,7 @@ type adaptedUpstream struct {
 func (u adaptedUpstream) build(b *builder) none {
 	sp := b.port(u.sni)
 	protocol, secured := cmp.Or(u.protocol, sp.Port.Protocol), u.unverified || u.tls != foreignServer{}
-	b.offerAs(u.name, u.sni, u.from, func(c *clusterv3.Cluster) {
+	change := func(c *clusterv3.Cluster) {
 		if u.sticky {
 			byHash(c)
 		}
@@ -67,12 +67,14 @@ func (u adaptedUpstream) build(b *builder) none {
 			conf.Rewrite(c.GetTransportSocket().GetTypedConfig(), &tlsv3.UpstreamTlsContext{},
 				func(t *tlsv3.UpstreamTlsContext) { t.CommonTlsContext.ValidationContextType = nil })
 		}
-	}, func(a route.Assignment) route.Assignment {
+	}
+	pick := func(a route.Assignment) route.Assignment {
 		if u.clusters != "" {
 			a = inClusters(a, u.clusters.items())
 		}
 		// The application's TLS replaces mTLS, which gateways require.
 		return only(a, func(e route.Endpoint) bool { return !secured || !e.Gateway && e.Via != route.ViaTerminated })
-	})
+	}
+	b.offerVariant(clusterVariant{name: u.name, sni: u.sni, from: u.from, change: change, pick: pick})
 	return none{}
 }

@@ -21,7 +21,7 @@ func declaredUpstreams(b *builder, w *snapshot.Workload, c client) {
 		sp, name := b.port(call.SNI), upstreamPrefix+call.Bind
 		switch at, err := parseBind(call.Bind); {
 		case sp == nil:
-			b.problem("upstream "+call.Bind, "%s is not reachable from this site", call.SNI)
+			b.problem("upstream "+call.Bind, "%s is not reachable from this cluster", call.SNI)
 		case err != nil:
 			b.problem("upstream "+call.Bind, "%v", err)
 		case b.offer(sp, c) && b.claim(at, name):
@@ -141,25 +141,42 @@ type upstreamPart struct {
 
 func (u upstreamPart) build(b *builder) none {
 	clusters := u.clusters.items()
-	b.offerAs(clusterOf(snapshot.Backend{SNI: u.sni, Clusters: clusters}), u.sni, u.from, func(*clusterv3.Cluster) {}, func(a route.Assignment) route.Assignment { return inClusters(a, clusters) })
+	b.offerVariant(clusterVariant{
+		name: clusterOf(snapshot.Backend{SNI: u.sni, Clusters: clusters}), sni: u.sni, from: u.from,
+		pick: func(a route.Assignment) route.Assignment { return inClusters(a, clusters) },
+	})
 	return none{}
 }
 
-// offerAs adds a further cluster for a service port. The functions change the settings that the first one has, and pick its endpoints.
-func (b *builder) offerAs(name, sni string, from model.Locality, change func(*clusterv3.Cluster), pick func(route.Assignment) route.Assignment) {
-	sp := use(b, endpointsInput{sni})
-	local, _ := sp.For(from)
-	kinds := b.ifLost(b.kindsOf(sp), sp, pick(local.Assignment))
-	if resource.PurposeOf(resource.ClusterType, name) == resource.ForAuthorizer {
-		// A second workload must not replace this cluster, because that resets the checks in flight.
-		kinds.alone = false
+// clusterVariant is a further cluster for a service port.
+type clusterVariant struct {
+	name, sni string
+	from      model.Locality
+	// change, if set, edits the settings of the port's own cluster.
+	change func(*clusterv3.Cluster)
+	// pick, if set, selects some of the endpoints.
+	pick func(route.Assignment) route.Assignment
+	// lasting keeps the cluster from being replaced when the service gets a second workload.
+	lasting bool
+}
+
+func (b *builder) offerVariant(v clusterVariant) {
+	name, sni, pick := v.name, v.sni, v.pick
+	if pick == nil {
+		pick = func(a route.Assignment) route.Assignment { return a }
 	}
+	sp := use(b, endpointsInput{sni})
+	local, _ := sp.For(v.from)
+	kinds := b.ifLost(b.kindsOf(sp), sp, pick(local.Assignment))
+	kinds.alone = kinds.alone && !v.lasting
 	c := serviceCluster(sp, kinds)
 	c.Name = name
 	if variant, ok := strings.CutPrefix(name, sni); ok {
 		c.AltStatName += variant // The meter matches the counters of a cluster and of its endpoints by this name.
 	}
-	change(c)
+	if v.change != nil {
+		v.change(c)
+	}
 	endpoints := pick(kinds.of(local.Assignment))
 	cluster := resource.Encode(name, withConnect(c, endpoints))
 	b.add(resource.ClusterType, cluster)
