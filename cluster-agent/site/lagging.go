@@ -46,25 +46,29 @@ func (c *Core) heeds(origin model.ClusterName) bool {
 
 // noteIgnored notes that a message about a cluster was not taken; c.mu is held, and c.view known.
 func (c *Core) noteIgnored(origin model.ClusterName) {
-	if _, member := c.view.Clusters[origin]; member && !slices.Contains(c.session.ignored, origin) {
-		c.session.ignored = append(c.session.ignored, origin)
+	if _, member := c.view.Clusters[origin]; !member {
+		return
 	}
+	if c.session.ignored == nil {
+		c.session.ignored = map[model.ClusterName]bool{}
+	}
+	c.session.ignored[origin] = true
 }
 
 // requestIgnored asks the node for the ignored clusters whose records can now be taken. The node assumes that the agent
 // has them, and the versions would show no gap if only the rules that filter them have changed.
 func (c *Core) requestIgnored() {
-	var due, still []model.ClusterName
+	var due []model.ClusterName
 	c.mu.Lock()
-	for _, origin := range c.session.ignored {
+	for origin := range c.session.ignored {
 		if c.heeds(origin) {
 			due = append(due, origin)
-		} else {
-			still = append(still, origin)
+			delete(c.session.ignored, origin)
 		}
 	}
-	c.session.ignored = still
 	c.mu.Unlock()
+	// The simulation needs a fixed order.
+	slices.Sort(due)
 	for _, origin := range due {
 		c.out.Uplink.Resync(origin)
 	}
@@ -108,7 +112,8 @@ func (c *Core) laggingProblems() []model.SiteProblem {
 	for _, name := range c.keptOut {
 		out = append(out, model.SiteProblem{
 			Code: model.ProblemRemovalKept, Subject: model.ClusterSubject(name),
-			Text: fmt.Sprintf("cluster %s was removed, and a restore made it a member again; this site still excludes it", name),
+			Text: fmt.Sprintf("cluster %s was removed, and a restore made it a member again; "+
+				"this cluster still excludes it", name),
 		})
 	}
 	if s := c.session; s.past != nil && c.cfg.Clock.Now().Sub(s.pastSince) >= settleTime {

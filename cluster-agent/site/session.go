@@ -30,7 +30,7 @@ type sessionState struct {
 	// sameRules is true if past has the export and import rules that are in force.
 	sameRules bool
 	// ignored are the members whose records the node has sent while they could not be taken from it.
-	ignored []model.ClusterName
+	ignored map[model.ClusterName]bool
 }
 
 // lasted reports whether there is a session of at least some age.

@@ -61,7 +61,7 @@ func TestIgnoredRecordsAreRequestedOnceTheNodeHasCaughtUp(t *testing.T) {
 	if got := requestsAfter(old); len(got) > 0 {
 		t.Errorf("while the node lags: %q", got)
 	}
-	if got := requestsAfter(now); !slices.Equal(got, []string{"resync us", "resync ap"}) {
+	if got := requestsAfter(now); !slices.Equal(got, []string{"resync ap", "resync us"}) {
 		t.Errorf("when it has caught up: %q", got)
 	}
 	if got := requestsAfter(now); len(got) > 0 {
