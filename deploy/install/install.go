@@ -61,10 +61,14 @@ type Config struct {
 }
 
 // Installer changes one cluster. It holds no state: everything is read anew, so that what was interrupted is repeated.
-type Installer struct{ Config }
+type Installer struct {
+	Config
+	// proven is the last image that has passed ProveProxy.
+	proven string
+}
 
 // New makes an Installer.
-func New(c Config) *Installer { return &Installer{c} }
+func New(c Config) *Installer { return &Installer{Config: c} }
 
 // Found is what a cluster has before anything is done.
 type Found struct {

@@ -26,7 +26,7 @@ func (i *Installer) ProveProxy(ctx context.Context, p Plan) error {
 	}
 	image := fmt.Sprint(containerOf(canary.object)["image"])
 	injection := variable(agent, "HANSE_INJECTION")
-	if injection == "" || strings.Contains(injection, strconv.Quote(image)) {
+	if image == i.proven || injection == "" || strings.Contains(injection, strconv.Quote(image)) {
 		return nil
 	}
 	if number(agent, "status", "availableReplicas") == 0 {
@@ -37,7 +37,11 @@ func (i *Installer) ProveProxy(ctx context.Context, p Plan) error {
 	if err := i.Apply(ctx, step); err != nil {
 		return err
 	}
-	return i.WaitWhile(ctx, step, func() error { return i.crashing(ctx, canary, image) })
+	if err := i.WaitWhile(ctx, step, func() error { return i.crashing(ctx, canary, image) }); err != nil {
+		return err
+	}
+	i.proven = image
+	return nil
 }
 
 // canary returns the Deployment of the gateways, or without those that of the egress gateways.
