@@ -134,7 +134,7 @@ func (m *move) selectIngresses() {
 // judgeIngresses notes and counts the Ingresses. The notes so far are about the controller.
 func (m *move) judgeIngresses() {
 	allBlocked := slices.ContainsFunc(m.Notes, convert.Note.NeedsReview)
-	t := ingressv1.Translation{Gateway: m.Gateway, Classes: map[string]*networkingv1.IngressClass{}}
+	t := ingressv1.Translation{Gateway: m.Gateway, Classes: map[string]*networkingv1.IngressClass{}, Compare: true}
 	t.ConfigMap = func(name model.ServiceKey) (map[string]string, error) {
 		if name == m.defaultsName() {
 			return m.defaults, nil

@@ -72,6 +72,8 @@ type Translation struct {
 	ConfigMap func(model.ServiceKey) (map[string]string, error)
 	// Classes has the IngressClass through which the Gateway serves each result of ClassOf.
 	Classes map[string]*networkingv1.IngressClass
+	// Compare asks for Served.Differences, which cost a scan of a host's paths for each path.
+	Compare bool
 
 	// Listeners has one for each host with a certificate.
 	Listeners []policy.ListenerObject
@@ -260,7 +262,9 @@ func (t *Translation) addRules(s *Served, o *policy.RouteObject, host string) {
 			continue
 		}
 		match := all.match(l)
-		all.noteDifference(l)
+		if t.Compare {
+			all.noteDifference(l)
+		}
 		if o.Ingress.Login != nil && s.config.needsNoLogin(l.path) {
 			t.addLocation(exempt, l, match)
 		} else {
