@@ -17,7 +17,11 @@ func EnvoyThreads() int {
 	// Go's default follows the cores and the cgroup's CPU limit. The variable GOMAXPROCS is not meant for Envoy.
 	own := runtime.GOMAXPROCS(0)
 	runtime.SetDefaultGOMAXPROCS()
-	cores := runtime.GOMAXPROCS(own)
+	cores := runtime.GOMAXPROCS(0)
+	if own != cores {
+		// Setting it also stops Go from following a CPU limit that changes.
+		runtime.GOMAXPROCS(own)
+	}
 	return threadsFor(cores, MemoryLimit(), memoryPerEnvoyThread)
 }
 
