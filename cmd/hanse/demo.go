@@ -57,7 +57,7 @@ cleans up after it.`,
 	cmd.Flags().StringVar(&envoyPath, "envoy", "", "Envoy binary, 1.38 or newer (default: envoy on PATH, else the one in the deb or rpm package)")
 	cmd.AddCommand(newIncidentCommand(), &cobra.Command{
 		Use: "app", Short: "Run the sample application", Hidden: true, DisableFlagParsing: true,
-		RunE: func(_ *cobra.Command, args []string) error { return sample.Run(args) },
+		RunE: func(cmd *cobra.Command, args []string) error { return sample.Run(cmd.Context(), args) },
 	})
 	return cmd
 }

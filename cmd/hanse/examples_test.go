@@ -175,7 +175,7 @@ func lasts(args []string) bool {
 	}
 	switch cmd.CommandPath() {
 	case "hanse server", "hanse agent", "hanse proxy", "hanse dns", "hanse ingress-controller", "hanse demo", "hanse wait",
-		"hanse keys rotate gossip", "hanse keys rotate node", "hanse keys rotate cluster":
+		"hanse demo app", "hanse keys rotate gossip", "hanse keys rotate node", "hanse keys rotate cluster":
 		return true
 	case "hanse capture pod", "hanse capture node", "hanse capture vm":
 		return true // They would change this machine's network.

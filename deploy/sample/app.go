@@ -1,5 +1,6 @@
-// Package sample owns the application that suites and the demo run behind Hanse, and what calls it: over HTTP, gRPC and a protocol of
-// lines that no proxy understands. It knows nothing of Hanse, of TLS or of other regions.
+// Package sample owns the application that suites, the demo and the manual's start pages run behind Hanse, and what
+// calls it: over HTTP, gRPC and a protocol of lines that no proxy understands. It knows nothing of Hanse, of TLS or
+// of other regions.
 package sample
 
 import (
@@ -54,8 +55,8 @@ type app struct {
 	draining atomic.Bool
 }
 
-// Run is the application's main function. It ends by SIGTERM.
-func Run(args []string) error {
+// Run is the application's main function. It ends with ctx, or by SIGTERM.
+func Run(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("app", flag.ContinueOnError)
 	var a app
 	flags.StringVar(&a.Service, "service", "", "name of the service")
@@ -69,13 +70,18 @@ func Run(args []string) error {
 	httpAddress := flags.String("http", "", "address to serve HTTP on")
 	tcpAddress := flags.String("tcp", "", "address to serve lines on")
 	grpcAddress := flags.String("grpc", "", "address to serve gRPC on")
+	pollURL := flags.String("poll", "", "URL to request every second, instead of serving")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
 	a.failing.Store(int32(*failing))
 	a.delay.Store(int64(*delay))
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
+	if *pollURL != "" {
+		poll(ctx, &http.Client{Timeout: 5 * time.Second}, *pollURL, os.Stdout)
+		return nil
+	}
 	go a.watchHealth()
 	if err := serveOn(*tcpAddress, a.serveLines); err != nil {
 		return err

@@ -2,6 +2,7 @@ package sample
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -40,7 +41,7 @@ func CallHTTP(ctx context.Context, client *http.Client, method, url, host string
 		return Answer{}, err
 	}
 	if resp.StatusCode != http.StatusOK {
-		return Answer{}, fmt.Errorf("status %d: %.200s", resp.StatusCode, said)
+		return Answer{}, fmt.Errorf("status %d: %.200s", resp.StatusCode, bytes.TrimSpace(said))
 	}
 	var a Answer
 	if err := json.Unmarshal(said, &a); err != nil {

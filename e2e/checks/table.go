@@ -487,9 +487,10 @@ var suites = []suite{
 			"as root (RUN=TestInstallThree)",
 		needs:    realClusters,
 		packages: kube,
-		paths:    installer + " deploy/helm deploy/image deploy/scripts/push.sh deploy/scripts/registry.sh",
-		recipe:   true,
-		long:     once,
+		paths: installer + " deploy/helm deploy/image deploy/scripts/push.sh deploy/scripts/registry.sh " +
+			"deploy/sample docs/get-started/kubernetes.md",
+		recipe: true,
+		long:   once,
 	},
 	{
 		target: "e2e-helm",

@@ -19,7 +19,7 @@ import (
 
 func main() {
 	if suite.IsApp() {
-		if err := sample.Run(os.Args[2:]); err != nil {
+		if err := sample.Run(context.Background(), os.Args[2:]); err != nil {
 			fmt.Fprintln(os.Stderr, "demo app:", err)
 			os.Exit(1)
 		}

@@ -85,7 +85,7 @@ func InFederation(name, hanse, envoy string, do func(*local.Federation) error) (
 func Main(name string, measure func(context.Context, *local.Federation) error) {
 	var err error
 	if IsApp() {
-		err = sample.Run(os.Args[2:])
+		err = sample.Run(context.Background(), os.Args[2:])
 	} else {
 		hanse, envoy := flag.String("hanse", "bin/hanse", "the hanse binary"), flag.String("envoy", os.Getenv("HANSE_ENVOY"), "the Envoy binary")
 		flag.Parse()

@@ -81,7 +81,7 @@ func runApp(args []string) error {
 	feed := &http.Server{Addr: os.Getenv(feedVariable), Handler: http.HandlerFunc(serveFeed), ReadHeaderTimeout: 10 * time.Second}
 	failed := make(chan error, 2)
 	go func() { failed <- feed.ListenAndServe() }()
-	go func() { failed <- sample.Run(args) }()
+	go func() { failed <- sample.Run(context.Background(), args) }()
 	return <-failed
 }
 

@@ -27,7 +27,7 @@ func run(args []string) error {
 	if len(args) > 0 {
 		switch args[0] {
 		case "app":
-			return sample.Run(args[1:])
+			return sample.Run(context.Background(), args[1:])
 		case "load":
 			return runLoad(args[1:])
 		case "get":
