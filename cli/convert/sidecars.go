@@ -1,7 +1,6 @@
 package convert
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -73,7 +72,7 @@ func (g guard) noteOptOuts() {
 }
 
 func (w workload) optsOut() bool {
-	return cmp.Or(w.podLabels[capture.IstioInject], w.annotations.get(capture.IstioInject).text()) == "false"
+	return capture.DisablesIstioSidecar(w.podLabels[capture.IstioInject], w.annotations.get(capture.IstioInject).text())
 }
 
 // guardOf names one of Istio's AuthorizationPolicies that selects a workload; empty if none does.

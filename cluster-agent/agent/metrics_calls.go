@@ -41,8 +41,16 @@ var (
 // pairCollector collects the traffic of each pair of client and service.
 type pairCollector struct{ book *calls.Book }
 
-// Describe sends no description: the set of pairs changes.
-func (pairCollector) Describe(chan<- *prometheus.Desc) {}
+// Describe implements prometheus.Collector.
+func (pairCollector) Describe(out chan<- *prometheus.Desc) {
+	describe(out, pairRequests, pairCancelled, pairDuration, pairSessions, pairBytes, pairConnects, pairOpen)
+}
+
+func describe(out chan<- *prometheus.Desc, metrics ...*prometheus.Desc) {
+	for _, m := range metrics {
+		out <- m
+	}
+}
 
 // Collect sends the metrics of each pair.
 func (c pairCollector) Collect(out chan<- prometheus.Metric) {
@@ -105,8 +113,10 @@ var (
 	foldedDesc = process.MetricDesc("pairs_folded_total", "requests and TCP connections counted under the service _other because there are too many client-service pairs")
 )
 
-// Describe sends no description: the set of policies changes.
-func (refusalCollector) Describe(chan<- *prometheus.Desc) {}
+// Describe implements prometheus.Collector.
+func (refusalCollector) Describe(out chan<- *prometheus.Desc) {
+	describe(out, refusalsDesc, trialsDesc, unansweredDesc, outcomesDesc, foldedDesc)
+}
 
 // Collect sends the refusals by each policy.
 func (c refusalCollector) Collect(out chan<- prometheus.Metric) {

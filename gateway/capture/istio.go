@@ -15,11 +15,13 @@ const (
 	IstioOutboundRanges = "traffic.sidecar.istio.io/excludeOutboundIPRanges"
 )
 
-// OptsOutOfIstio reports whether a pod has turned Istio's sidecar off, and has no LabelMesh to override that. As in
-// Istio, the label takes precedence over the annotation.
+// OptsOutOfIstio reports whether a pod has turned Istio's sidecar off, and has no LabelMesh to override that.
 func OptsOutOfIstio(labels, annotations map[string]string) bool {
-	return labels[LabelMesh] == "" && cmp.Or(labels[IstioInject], annotations[IstioInject]) == "false"
+	return labels[LabelMesh] == "" && DisablesIstioSidecar(labels[IstioInject], annotations[IstioInject])
 }
+
+// DisablesIstioSidecar evaluates a pod's label and annotation IstioInject. As in Istio, the label takes precedence.
+func DisablesIstioSidecar(label, annotation string) bool { return cmp.Or(label, annotation) == "false" }
 
 // WithIstioExclusions returns a pod's annotations with the equivalents of Istio's excluded ports and ranges. An
 // annotation of Hanse that the pod has already takes precedence, even if it is empty.

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 
-	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	networkinputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
@@ -126,12 +125,7 @@ func outsideOf(c capture.Clients, address proto.Message) *conf.Predicate {
 		// Envoy rejects an empty list. No client has this address.
 		c.Except = []netip.Addr{netip.IPv6Unspecified()}
 	}
-	listed := conf.PredicateOf(&xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
-		Input: &xdscorev3.TypedExtensionConfig{Name: "address", TypedConfig: conf.Pack(address)},
-		Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{
-			CustomMatch: conf.Among(c.Except),
-		},
-	})
+	listed := conf.AddressIn(address, conf.Among(c.Except))
 	if c.DefaultDeny {
 		return conf.Not(listed)
 	}

@@ -95,6 +95,9 @@ func formatOf(variable string) string {
 }
 
 // withVariables returns a copy of headers in which Envoy fills in the variables. Those in successOnly have none.
+//
+// HTTPHeaderFilter.Variables cannot do this job: it sends a header whose value is empty, which nginx omits, and it
+// admits no CEL, which $host needs.
 func withVariables(headers []*corev3.HeaderValueOption, successOnly []string) (out []*corev3.HeaderValueOption) {
 	for _, shared := range headers {
 		h := proto.CloneOf(shared)

@@ -146,10 +146,9 @@ func addLoadFilter(_ job, f filter) {
 	toProxy.Timeout = durationpb.New(resource.FirstTimeout)
 	// While the proxy restarts, only the timeout ends the retries.
 	toProxy.RetryPolicy.NumRetries = wrapperspb.UInt32(1000)
-	authority := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: ":authority"}}
 	check := &extauthzv3.ExtAuthz{
 		Services:       &extauthzv3.ExtAuthz_GrpcService{GrpcService: toProxy},
-		AllowedHeaders: &matcherv3.ListStringMatcher{Patterns: []*matcherv3.StringMatcher{authority}},
+		AllowedHeaders: &matcherv3.ListStringMatcher{Patterns: []*matcherv3.StringMatcher{conf.Exactly(":authority")}},
 		// The cached route has no cluster, whose metadata the request needs for failover.
 		ClearRouteCache: true,
 		// The router then responds as for any missing cluster.

@@ -28,7 +28,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
-// CaptureListener is the name of that listener.
+// CaptureListener is the name of the listener at which captured outbound connections arrive.
 const CaptureListener = "capture"
 
 const firstFormat = resource.FirstPrefix + "%START_TIME(%Y%m%d%H%M)%|%DOWNSTREAM_LOCAL_ADDRESS%"

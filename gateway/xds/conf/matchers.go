@@ -117,8 +117,13 @@ func ChainNamed(name string) *OnMatch {
 
 // AddressRule applies to the connections whose address, which the input provides, is in a result of Among.
 func AddressRule(input proto.Message, addresses *xdscorev3.TypedExtensionConfig, then *OnMatch) *FieldRule {
-	return &FieldRule{OnMatch: then, Predicate: PredicateOf(&xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
+	return &FieldRule{OnMatch: then, Predicate: AddressIn(input, addresses)}
+}
+
+// AddressIn matches if the address that the input provides is in a result of Among.
+func AddressIn(input proto.Message, addresses *xdscorev3.TypedExtensionConfig) *Predicate {
+	return PredicateOf(&xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
 		Input:   &xdscorev3.TypedExtensionConfig{Name: "address", TypedConfig: Pack(input)},
 		Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: addresses},
-	})}
+	})
 }

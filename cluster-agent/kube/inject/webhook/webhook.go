@@ -148,7 +148,8 @@ func (s *Server) admit(ctx context.Context, request *admissionv1.AdmissionReques
 		return nil, err
 	}
 	response := &admissionv1.AdmissionResponse{Allowed: true}
-	// The API server enforces LimitRanges itself, so a failure to read them need not deny the pod.
+	// Like the namespace, its LimitRanges may come from the same manifest as the pod, so they are not cached. The API
+	// server enforces them itself, so a failure to read them need not deny the pod.
 	if ranges, err := s.cfg.Client.CoreV1().LimitRanges(request.Namespace).List(ctx, metav1.ListOptions{}); err != nil {
 		response.Warnings = []string{"the Hanse sidecar may not fit the namespace's LimitRanges: " + err.Error()}
 	} else {
