@@ -82,7 +82,7 @@ func Run(ctx context.Context, args []string) error {
 		poll(ctx, &http.Client{Timeout: 5 * time.Second}, *pollURL, os.Stdout)
 		return nil
 	}
-	go a.watchHealth()
+	go a.watchHealth(ctx)
 	if err := serveOn(*tcpAddress, a.serveLines); err != nil {
 		return err
 	}
@@ -115,11 +115,16 @@ func serveOn(address string, serve func(net.Listener)) error {
 	return nil
 }
 
-func (a *app) watchHealth() {
+func (a *app) watchHealth(ctx context.Context) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGUSR2)
-	for s := range signals {
-		a.unhealthy.Store(s == syscall.SIGUSR1)
+	for {
+		select {
+		case s := <-signals:
+			a.unhealthy.Store(s == syscall.SIGUSR1)
+		case <-ctx.Done():
+			return
+		}
 	}
 }
 
