@@ -163,9 +163,9 @@ bench-logs: #: Measure what access logs and traces cost per request
 
 PEERS = envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/peers -hanse $(BIN) -envoy "$$envoy" -istiod "$(ISTIOD)"
 
-bench-peers: build #: Compare with etcd, bare Envoys and istiod (ISTIOD=PATH), and update docs/benchmarks/istiod-and-etcd.md (ROWS=writes, datapath or fanout and BENCH="-rounds 1" only print)
+bench-peers: build #: Compare with etcd, bare Envoys and istiod (ISTIOD=PATH), and update docs/benchmarks.md (ROWS=writes, datapath or fanout and BENCH="-rounds 1" only print)
 	@$(if $(ROWS),server="$$(deploy/scripts/apiserver.sh 2>/dev/null)";,server="$$(deploy/scripts/apiserver.sh)" &&) \
-	$(PEERS) -apiserver "$$server" $(if $(ROWS),-rows $(ROWS)) $(if $(ROWS)$(BENCH),$(BENCH),-page docs/benchmarks/istiod-and-etcd.md)
+	$(PEERS) -apiserver "$$server" $(if $(ROWS),-rows $(ROWS)) $(if $(ROWS)$(BENCH),$(BENCH),-page docs/benchmarks.md)
 
 bench-proxies: build #: Measure what an agent costs with 200 proxies and 1,000 services, with and without 1,000 policies (BENCH="-clients 50")
 	@$(PEERS) -rows proxies -rounds 1 $(BENCH)
@@ -180,7 +180,7 @@ bench-soak: build #: Run churn and kills for 30 minutes, and fail if memory, des
 e2e: e2e-$(or $(SUITE),processes) ## Run an end-to-end suite (SUITE=nodes, kube, upgrade, trust, ...; RUN=TestName)
 
 e2e-matrix:
-	@HANSE_MATRIX_WRITE="$(CURDIR)/docs/benchmarks/failover.md" \
+	@HANSE_MATRIX_WRITE="$(CURDIR)/docs/development/fault-matrix.md" \
 	$(MAKE) e2e-processes SUITES=./e2e/matrix RUN='TestMatrix/./$(ROW)'
 	@$(if $(ROW),true,$(MAKE) docs)
 

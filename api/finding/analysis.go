@@ -23,12 +23,13 @@ var (
 		Remedy:  "check the template that wrote it",
 	})
 	FailsCalls = declare(Kind{
-		Code: "fails-calls", Severity: Warning, Group: Analysis, Page: "guides/safe-changes",
+		Code: "fails-calls", Severity: Warning, Group: Analysis, Page: "policies#make-a-safe-change",
 		Meaning: "A policy would make requests fail",
 		Remedy:  "add a rule or a backend for these requests, unless they are meant to fail",
 	})
 	LessGuarded = declare(Kind{
-		Code: "less-guarded", Severity: Warning, Group: Analysis, Page: "guides/policy-coverage",
+		Code: "less-guarded", Severity: Warning, Group: Analysis,
+		Page:    "guides/authorization#where-policies-are-enforced",
 		Meaning: "A route leads requests past a policy",
 		Remedy: "make the policy cover the routed requests too (add the backend to its target, or match the " +
 			"rewritten request), unless the difference is intended",
@@ -49,7 +50,7 @@ var (
 		Remedy:  "remove it, or target other ports",
 	})
 	OverLimit = declare(Kind{
-		Code: "over-limit", Severity: Warning, Group: Analysis, Page: "guides/rate-limiting",
+		Code: "over-limit", Severity: Warning, Group: Analysis, Page: "guides/timeouts-and-retries#rate-limiting",
 		Meaning: "Recent traffic exceeds a RateLimit",
 		Remedy:  "set a higher limit, or apply it with 'mode: DryRun' first",
 	})

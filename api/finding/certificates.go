@@ -17,14 +17,16 @@ var (
 		Remedy:   "run 'hanse agent backup' on the agent's machine, and repeat that daily",
 	})
 	AgentFilesDamaged = declare(Kind{
-		Code: "agent-files-damaged", Severity: Error, Group: Certificates, Page: "reference/agent-storage",
+		Code: "agent-files-damaged", Severity: Error, Group: Certificates,
+		Page:    "operations/disaster-recovery#repair-an-agents-damaged-files",
 		Meaning: "Files of the active agent are missing or damaged",
 		Remedy: "with a standby, run 'hanse agent promote' on its machine, which repairs the files (if it is " +
 			"stale, stop the active agent and add --force); in Kubernetes, delete the active agent's pod; otherwise " +
 			"stop the agent, which writes the files in site/ again, restore any others from a backup, and start it",
 	})
 	BundleRefused = declare(Kind{
-		Code: "bundle-refused", Severity: Error, Group: Certificates, Page: "operations/ca-rotation",
+		Code: "bundle-refused", Severity: Error, Group: Certificates,
+		Page:     "operations/certificates#rotate-a-clusters-ca",
 		Reported: true,
 		Meaning:  "A cluster presents a CA that other clusters do not trust",
 		Remedy: "if an operator replaced the CA, or its cluster left and rejoined, run 'hanse trust accept " +
@@ -43,14 +45,16 @@ var (
 		Remedy:   "follow the advice in the message; 'hanse keys status' shows the cluster's CA",
 	})
 	CARotation = declare(Kind{
-		Code: "ca-rotation", Severity: Warning, Group: Certificates, Page: "operations/ca-rotation",
+		Code: "ca-rotation", Severity: Warning, Group: Certificates,
+		Page:     "operations/certificates#rotate-a-clusters-ca",
 		Reported: true,
 		Meaning:  "A rotation or renewal of a cluster's CA is held up",
 		Remedy: "the present key keeps signing; 'hanse keys status' shows what the rotation or renewal waits " +
 			"for",
 	})
 	CertificateExpired = declare(Kind{
-		Code: "certificate-expired", Severity: Error, Group: Certificates, Page: "operations/incidents",
+		Code: "certificate-expired", Severity: Error, Group: Certificates,
+		Page:    "operations/troubleshooting#certificates-have-expired",
 		Meaning: "A certificate has expired",
 		Remedy: "check that the process that renews the certificate is running and can reach the issuer, and " +
 			"read its log",
@@ -67,28 +71,32 @@ var (
 			"attempt to guess one; 'hanse events --server HOST:PORT' shows details",
 	})
 	ForeignBundleMissing = declare(Kind{
-		Code: "foreign-bundle-missing", Severity: Error, Group: Certificates, Page: "guides/foreign-trust-domains",
+		Code: "foreign-bundle-missing", Severity: Error, Group: Certificates,
+		Page:     "guides/spiffe#federate-with-spire-or-istio",
 		Reported: true,
 		Meaning:  "A cluster has no valid root of a foreign trust domain",
 		Remedy: "fix the bundle endpoint or the ForeignTrustDomain; 'hanse keys status' shows each cluster's " +
 			"bundle",
 	})
 	ForeignBundleOld = declare(Kind{
-		Code: "foreign-bundle-old", Severity: Warning, Group: Certificates, Page: "guides/foreign-trust-domains",
+		Code: "foreign-bundle-old", Severity: Warning, Group: Certificates,
+		Page:     "guides/spiffe#federate-with-spire-or-istio",
 		Reported: true,
 		Meaning:  "A cluster cannot refresh a foreign bundle, and uses the last good one",
 		Remedy: "fix the bundle endpoint before the foreign CA rotates; 'hanse keys status' shows each bundle's " +
 			"age",
 	})
 	RevocationKept = declare(Kind{
-		Code: "revocation-kept", Severity: Warning, Group: Certificates, Page: "operations/revocation",
+		Code: "revocation-kept", Severity: Warning, Group: Certificates,
+		Page:     "operations/leaked-credentials#revoke-a-workload",
 		Reported: true,
 		Meaning:  "A cluster no longer lists a revocation that another one still enforces",
 		Remedy: "if this persists, upgrade that cluster's agent, or run 'hanse workload revoke CLUSTER/NAME " +
 			"--force' again",
 	})
 	RevocationNotEnforced = declare(Kind{
-		Code: "revocation-not-enforced", Severity: Error, Group: Certificates, Page: "operations/revocation",
+		Code: "revocation-not-enforced", Severity: Error, Group: Certificates,
+		Page:    "operations/leaked-credentials#revoke-a-workload",
 		Meaning: "No supported release reports this. The code stays valid for --only",
 		Remedy:  "none: every supported release enforces revocations",
 	})
@@ -98,14 +106,16 @@ var (
 		Remedy:  "move the file to offline storage, and keep it: restoring a snapshot onto new nodes needs it",
 	})
 	StandbyStale = declare(Kind{
-		Code: "standby-stale", Severity: Warning, Group: Certificates, Page: "operations/backup-and-restore",
+		Code: "standby-stale", Severity: Warning, Group: Certificates,
+		Page:     "operations/production#add-a-standby-agent",
 		Reported: true, Grace: 5 * time.Second,
 		Meaning: "The standby agent of a VM cluster could not take over",
 		Remedy: "start or repair the standby, which then catches up, or run 'hanse agent remove-standby'; if " +
 			"the active agent is lost, run 'hanse agent promote --force' on the standby's machine",
 	})
 	StandbyUnfit = declare(Kind{
-		Code: "standby-unfit", Severity: Warning, Group: Certificates, Page: "operations/backup-and-restore",
+		Code: "standby-unfit", Severity: Warning, Group: Certificates,
+		Page:     "operations/production#add-a-standby-agent",
 		Reported: true, Grace: 5 * time.Second,
 		Meaning: "The standby agent of a VM cluster has its files, but would not serve as the active one does",
 		Remedy: "give both agents the same settings, synchronized clocks, and access to the nodes and the " +

@@ -3,26 +3,28 @@ package finding
 // The findings about agents, and what they publish.
 var (
 	AgentDiskFailing = declare(Kind{
-		Code: "agent-disk-failing", Severity: Error, Group: Feeds, Page: "reference/agent-storage",
+		Code: "agent-disk-failing", Severity: Error, Group: Feeds,
+		Page:    "operations/disaster-recovery#repair-an-agents-damaged-files",
 		Meaning: "An agent cannot write to its data directory",
 		Remedy: "free space in the agent's --data-dir, or fix its disk; until then no workload can enroll, and " +
 			"a restart loses recent changes",
 		InKubernetes: "free space on the Kubernetes node of the active agent, or delete that pod",
 	})
 	AgentMemoryLow = declare(Kind{
-		Code: "agent-memory-low", Severity: Warning, Group: Feeds, Page: "operations/sizing",
+		Code: "agent-memory-low", Severity: Warning, Group: Feeds, Page: "operations/production#sizing",
 		Meaning: "An agent is near its memory limit",
 		Remedy: "double the limit (agent.resources in the chart, or MemoryMax of its systemd unit) before the " +
 			"agent slows down and is killed",
 	})
 	AgentStoredFile = declare(Kind{
-		Code: "agent-stored-file", Severity: Warning, Group: Feeds, Page: "reference/agent-storage",
+		Code: "agent-stored-file", Severity: Warning, Group: Feeds,
+		Page:    "operations/disaster-recovery#repair-an-agents-damaged-files",
 		Meaning: "One of an agent's stored files is damaged, or cannot be read or copied",
 		Remedy: "check the agent's disk or Secrets, and what else writes to them; the message says what is " +
 			"affected",
 	})
 	ClusterLost = declare(Kind{
-		Code: "cluster-lost", Severity: Error, Group: Feeds, Page: "operations/incidents",
+		Code: "cluster-lost", Severity: Error, Group: Feeds, Page: "operations/troubleshooting#a-region-is-down",
 		Meaning: "A cluster's agent is silent, and its gateways are unreachable",
 		Remedy: "check the cluster's machines and network. Requests fail over to other clusters that run the " +
 			"service, if policies allow it. If the cluster is permanently gone, run 'hanse leave NAME'",
@@ -60,7 +62,7 @@ var (
 			"out who publishes this record",
 	})
 	MassRemovalHeld = declare(Kind{
-		Code: "mass-removal-held", Severity: Warning, Group: Feeds, Page: "concepts/architecture",
+		Code: "mass-removal-held", Severity: Warning, Group: Feeds, Page: "reference/changes#mass-removals",
 		Meaning: "Many services of a cluster vanished at once, and stay in effect for a while",
 		Remedy: "if the removal is intended, run 'hanse agent confirm-removals' in the cluster that removed the " +
 			"services; otherwise fix its service registry now",
@@ -82,14 +84,14 @@ var (
 			"start",
 	})
 	RecordRefused = declare(Kind{
-		Code: "record-refused", Severity: Error, Group: Feeds, Page: "reference/quotas",
+		Code: "record-refused", Severity: Error, Group: Feeds, Page: "reference/limits#policy-quotas",
 		Reported: true,
 		Meaning:  "Nodes or importers do not accept a record that a cluster publishes",
 		Remedy: "fix the reported problem in the cluster that publishes the record; the record is ignored until " +
 			"then",
 	})
 	RegionLost = declare(Kind{
-		Code: "region-lost", Severity: Error, Group: Feeds, Page: "operations/incidents",
+		Code: "region-lost", Severity: Error, Group: Feeds, Page: "operations/troubleshooting#a-region-is-down",
 		Meaning: "All clusters of a region are silent and unreachable",
 		Remedy: "check the region's power, network and cloud provider. Requests fail over to other regions that " +
 			"run the service, if policies allow it; 'hanse status' lists the services that cannot",
@@ -104,7 +106,7 @@ var (
 			"new token",
 	})
 	SlowedDown = declare(Kind{
-		Code: "slowed-down", Severity: Warning, Group: Feeds, Page: "reference/quotas",
+		Code: "slowed-down", Severity: Warning, Group: Feeds, Page: "reference/limits#policy-quotas",
 		Meaning: "A cluster publishes changes faster than nodes accept them",
 		Remedy: "find what changes so often in the cluster, such as a flapping health check or a service " +
 			"registry that is repeatedly rewritten",
@@ -118,7 +120,7 @@ var (
 		Installed: "run 'hanse install'; if a majority of the voters is lost for good, run 'hanse recover'",
 	})
 	TwoPublishers = declare(Kind{
-		Code: "two-publishers", Severity: Error, Group: Feeds, Page: "operations/backup-and-restore",
+		Code: "two-publishers", Severity: Error, Group: Feeds, Page: "operations/production#add-a-standby-agent",
 		Meaning: "Two agents publish as the same cluster",
 		Remedy: "two agents run on copies of one data directory: stop one ('hanse agent status' shows which " +
 			"instance a machine runs)",

@@ -89,7 +89,8 @@ type Kind struct {
 	// Severity is the usual one. A rule may know better.
 	Severity Severity
 	Group    Group
-	// Page is the page of the manual that explains the subject, such as "operations/nodes".
+	// Page is the page of the manual that explains the subject, such as "operations/upgrading". It can end in
+	// the anchor of a section, as in "operations/production#clocks".
 	Page string
 	// Reported is set if agents, proxies or nodes send problems with this code. Grace is the time for which such a
 	// problem must last before it is reported.

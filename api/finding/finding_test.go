@@ -3,6 +3,7 @@ package finding_test
 import (
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/finding"
@@ -14,7 +15,9 @@ func TestEveryKindIsComplete(t *testing.T) {
 		if k.Severity == "" || k.Meaning == "" || k.Remedy == "" || !slices.Contains(groups, k.Group) {
 			t.Errorf("%s lacks a severity, a meaning, a remedy or a group", k.Code)
 		}
-		if _, err := os.Stat("../../docs/" + k.Page + ".md"); err != nil {
+		// TestDocumentationLinks checks the anchor, in the table of findings.
+		page, _, _ := strings.Cut(k.Page, "#")
+		if _, err := os.Stat("../../docs/" + page + ".md"); err != nil {
 			t.Errorf("the page of %s: %v", k.Code, err)
 		}
 	}

@@ -3,7 +3,7 @@ package finding
 // The findings about gateways and ingresses.
 var (
 	ClusterDrained = declare(Kind{
-		Code: "cluster-drained", Severity: Info, Group: Gateways, Page: "operations/draining",
+		Code: "cluster-drained", Severity: Info, Group: Gateways, Page: "operations/maintenance",
 		Meaning: "A cluster has been drained",
 		Remedy:  "after maintenance, run 'hanse cluster undrain'",
 	})
@@ -14,7 +14,7 @@ var (
 			"gateways may still be reachable",
 	})
 	GatewayDraining = declare(Kind{
-		Code: "gateway-draining", Severity: Warning, Group: Gateways, Page: "operations/draining",
+		Code: "gateway-draining", Severity: Warning, Group: Gateways, Page: "operations/maintenance",
 		Meaning: "A gateway is drained or not ready",
 		Remedy: "if the gateway was drained, run 'hanse proxy undrain' on its host; otherwise check why its " +
 			"Envoy is not ready",
@@ -52,13 +52,13 @@ var (
 		Remedy:  "start a proxy with 'hanse proxy --ingress NAMESPACE/NAME', or correct the route's parentRefs",
 	})
 	NoGatewayInRotation = declare(Kind{
-		Code: "no-gateway-in-rotation", Severity: Error, Group: Gateways, Page: "operations/draining",
+		Code: "no-gateway-in-rotation", Severity: Error, Group: Gateways, Page: "operations/maintenance",
 		Meaning:      "All gateways of a cluster are drained or not ready",
 		Remedy:       "undrain a gateway ('hanse proxy undrain'), or start another",
 		InKubernetes: "check the pods of hanse-gateway with 'kubectl --namespace hanse-system get pods'",
 	})
 	PathDegraded = declare(Kind{
-		Code: "path-degraded", Severity: Warning, Group: Gateways, Page: "concepts/failover",
+		Code: "path-degraded", Severity: Warning, Group: Gateways, Page: "guides/failover#gateway-probes",
 		Reported: true,
 		Meaning:  "The path between two clusters has become much slower, or loses packets",
 		Remedy:   "check the network between the two clusters; requests use other clusters where possible",

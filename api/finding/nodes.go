@@ -3,7 +3,8 @@ package finding
 // The findings about the nodes.
 var (
 	GossipBlocked = declare(Kind{
-		Code: "gossip-blocked", Severity: Error, Group: Nodes, Page: "operations/nodes",
+		Code: "gossip-blocked", Severity: Error, Group: Nodes,
+		Page:    "operations/maintenance#add-and-remove-federation-nodes",
 		Meaning: "Running nodes cannot reach each other by gossip",
 		Remedy: "let all nodes reach the gossip addresses in 'hanse node list -o wide' (TCP, and UDP if that " +
 			"port is separate)",
@@ -11,12 +12,13 @@ var (
 			"volumes and changed addresses",
 	})
 	LeaderDisputed = declare(Kind{
-		Code: "leader-disputed", Severity: Warning, Group: Nodes, Page: "operations/nodes",
+		Code: "leader-disputed", Severity: Warning, Group: Nodes,
+		Page:    "operations/maintenance#add-and-remove-federation-nodes",
 		Meaning: "The nodes name different leaders",
 		Remedy:  "check again in a few seconds; if it persists, check the network between the nodes' Raft ports",
 	})
 	NoLeader = declare(Kind{
-		Code: "no-leader", Severity: Error, Group: Nodes, Page: "operations/incidents",
+		Code: "no-leader", Severity: Error, Group: Nodes, Page: "operations/troubleshooting#there-is-no-leader",
 		Meaning: "The nodes have no leader, so nothing can be changed",
 		Remedy: "start the stopped nodes until a majority of voters is up; traffic continues meanwhile, but " +
 			"writes fail; if the majority is permanently lost, use 'hanse server recover'",
@@ -24,12 +26,14 @@ var (
 			"meanwhile, but writes fail; if a majority of the voters is lost for good, run 'hanse recover'",
 	})
 	NodeBehind = declare(Kind{
-		Code: "node-behind", Severity: Warning, Group: Nodes, Page: "operations/nodes",
+		Code: "node-behind", Severity: Warning, Group: Nodes,
+		Page:    "operations/maintenance#add-and-remove-federation-nodes",
 		Meaning: "A node's copy of the state lags behind the leader's",
 		Remedy:  "check the node's log and disk, and the network between its Raft port and the leader's",
 	})
 	NodeCutOff = declare(Kind{
-		Code: "node-cut-off", Severity: Error, Group: Nodes, Page: "operations/nodes",
+		Code: "node-cut-off", Severity: Error, Group: Nodes,
+		Page:    "operations/maintenance#add-and-remove-federation-nodes",
 		Meaning: "A node is running, but the leader cannot reach it",
 		Remedy: "check the network from the leader to the node's Raft address, the node's clock (certificate " +
 			"validity depends on it) and its log; after a minute without a leader, it serves only status and " +
@@ -38,7 +42,8 @@ var (
 			"volumes and changed addresses",
 	})
 	NodeDead = declare(Kind{
-		Code: "node-dead", Severity: Error, Group: Nodes, Page: "operations/nodes",
+		Code: "node-dead", Severity: Error, Group: Nodes,
+		Page:    "operations/maintenance#add-and-remove-federation-nodes",
 		Meaning: "A node does not respond to the others",
 		Remedy: "start the node, or check the network to its gossip address (TCP, and UDP if that port is " +
 			"separate); if it is permanently gone, run 'hanse node remove NAME'",
@@ -46,20 +51,23 @@ var (
 			"not start; if the cluster is gone for good, run 'hanse install --lost CLUSTER'",
 	})
 	NodeDiskSlow = declare(Kind{
-		Code: "node-disk-slow", Severity: Warning, Group: Nodes, Page: "operations/monitoring",
+		Code: "node-disk-slow", Severity: Warning, Group: Nodes,
+		Page:     "operations/observability#problems-and-control-loops",
 		Reported: true,
 		Meaning:  "Writes to a node's Raft log are repeatedly slow",
 		Remedy: "move the node's --data-dir to a faster disk, or stop other writers to that disk: slow writes " +
 			"delay changes, and can cause elections",
 	})
 	NodeTrouble = declare(Kind{
-		Code: "node-trouble", Severity: Warning, Group: Nodes, Page: "operations/monitoring",
+		Code: "node-trouble", Severity: Warning, Group: Nodes,
+		Page:     "operations/observability#problems-and-control-loops",
 		Reported: true,
 		Meaning:  "A node's background work fails, such as its backups",
 		Remedy:   "fix the reported problem on the node",
 	})
 	QuorumAtRisk = declare(Kind{
-		Code: "quorum-at-risk", Severity: Error, Group: Nodes, Page: "operations/nodes",
+		Code: "quorum-at-risk", Severity: Error, Group: Nodes,
+		Page:    "operations/maintenance#add-and-remove-federation-nodes",
 		Meaning: "So many voters are down that the next failure would end the majority",
 		Remedy:  "start the stopped voters now: if one more fails, the federation loses quorum",
 		Installed: "run 'hanse install', which repairs lost volumes and changed addresses: if one more voter " +
@@ -84,13 +92,13 @@ var (
 // The findings about clocks.
 var (
 	ClockSkew = declare(Kind{
-		Code: "clock-skew", Severity: Warning, Group: Clocks, Page: "operations/production",
+		Code: "clock-skew", Severity: Warning, Group: Clocks, Page: "operations/production#clocks",
 		Meaning: "The clock of a node or an agent differs from the others",
 		Remedy: "synchronize the clock (NTP, chrony): single sign-on tokens are rejected above one minute of " +
 			"skew, agents cannot join above five minutes, and requests fail above a few hours",
 	})
 	OwnClockSkew = declare(Kind{
-		Code: "own-clock-skew", Severity: Warning, Group: Clocks, Page: "operations/production",
+		Code: "own-clock-skew", Severity: Warning, Group: Clocks, Page: "operations/production#clocks",
 		Meaning: "The clock of the machine that runs the command differs from the nodes'",
 		Remedy:  "synchronize this machine's clock; the expiry times in this report use the nodes' clocks",
 	})

@@ -3,7 +3,8 @@ package finding
 // The findings about policies in effect.
 var (
 	AuthorizerSilent = declare(Kind{
-		Code: "authorizer-silent", Severity: Error, Group: Policies, Page: "guides/external-authorization",
+		Code: "authorizer-silent", Severity: Error, Group: Policies,
+		Page:    "guides/end-users#external-authorization",
 		Meaning: "An external authorizer does not respond",
 		Remedy: "check that the authorizer's workloads are running and that the target workloads may connect to " +
 			"them; 'hanse get externalauthorizers' shows its service",
@@ -23,7 +24,8 @@ var (
 		Remedy:   "use the region that the clusters joined with; 'hanse cluster list' shows it",
 	})
 	ObjectRejected = declare(Kind{
-		Code: "object-rejected", Severity: Error, Group: Policies, Page: "reference/policy-objects",
+		Code: "object-rejected", Severity: Error, Group: Policies,
+		Page:     "reference/kubernetes-objects#policy-objects",
 		Reported: true,
 		Meaning:  "The federation has not accepted a policy object of a Kubernetes cluster",
 		Remedy: "fix the reported reason, or delete the object; 'kubectl get hanse --all-namespaces' lists all " +
@@ -43,7 +45,8 @@ var (
 		Remedy:   "list all clusters of the region, or add a step for the rest of the region",
 	})
 	PolicyBypassed = declare(Kind{
-		Code: "policy-bypassed", Severity: Warning, Group: Policies, Page: "guides/policy-coverage",
+		Code: "policy-bypassed", Severity: Warning, Group: Policies,
+		Page:     "guides/authorization#where-policies-are-enforced",
 		Reported: true, Analyzed: true,
 		Meaning: "Clients can reach an application that a policy selects without passing a proxy",
 		Remedy: "give the pods a sidecar with the label hanse.dev/mesh=enabled, or block direct connections: " +
@@ -51,7 +54,8 @@ var (
 			"an application with a sidecar listen on loopback",
 	})
 	PolicyEscaped = declare(Kind{
-		Code: "policy-escaped", Severity: Warning, Group: Policies, Page: "guides/policy-coverage",
+		Code: "policy-escaped", Severity: Warning, Group: Policies,
+		Page:     "guides/authorization#where-policies-are-enforced",
 		Reported: true,
 		Meaning:  "A route leads requests past a policy",
 		Remedy: "add the route's backend to the policy's target, or give it an equal policy, unless the " +
@@ -78,7 +82,7 @@ var (
 			"clusters, weights, thresholds and failback",
 	})
 	ProviderUnreachable = declare(Kind{
-		Code: "provider-unreachable", Severity: Error, Group: Policies, Page: "guides/jwt-authentication",
+		Code: "provider-unreachable", Severity: Error, Group: Policies, Page: "guides/end-users#jwt-authentication",
 		Meaning: "The keys of a JWT or identity provider cannot be fetched",
 		Remedy: "check that the listed nodes or clusters can reach the provider's jwksUrl. An https server " +
 			"needs a certificate from a CA that the host trusts or that jwksRoots has; a service of the mesh must " +
@@ -96,7 +100,8 @@ var (
 			"blocked rollout starts by itself)",
 	})
 	RouteNoFailover = declare(Kind{
-		Code: "route-no-failover", Severity: Warning, Group: Policies, Page: "guides/gateway-api",
+		Code: "route-no-failover", Severity: Warning, Group: Policies,
+		Page:     "guides/failover#ordinary-names-and-routes",
 		Reported: true,
 		Meaning:  "A route sends the requests for an exported Service to backends that cannot fail over",
 		Remedy: "export the route's backend Service in this cluster and in those that should take over; if its " +
@@ -134,7 +139,7 @@ var (
 		Remedy:  "fix the service name in the policy; 'hanse service list' shows the exported services",
 	})
 	WriterConflict = declare(Kind{
-		Code: "writer-conflict", Severity: Error, Group: Policies, Page: "guides/single-writers",
+		Code: "writer-conflict", Severity: Error, Group: Policies, Page: "guides/databases#single-writers",
 		Meaning: "Two FailoverPolicies name different active clusters for a service",
 		Remedy: "keep the service only in the policy that names its primary's cluster; change that cluster with " +
 			"'hanse switchover'",

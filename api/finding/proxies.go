@@ -5,7 +5,7 @@ import "time"
 // The findings about proxies and their workloads.
 var (
 	AgentIsolated = declare(Kind{
-		Code: "agent-isolated", Severity: Warning, Group: Proxies, Page: "reference/disconnected-proxies",
+		Code: "agent-isolated", Severity: Warning, Group: Proxies, Page: "reference/sidecars#disconnected-proxies",
 		Reported: true,
 		Meaning:  "Proxies may be unable to reach their agent, which keeps their workloads registered",
 		Remedy: "check the network to the agent, and each proxy's --agent if it has moved; remove a machine " +
@@ -18,7 +18,7 @@ var (
 			"ExternalService's allowed clients (spec.from); or remove the upstream from the workload",
 	})
 	ConfigOmitted = declare(Kind{
-		Code: "config-omitted", Severity: Error, Group: Proxies, Page: "concepts/data-plane",
+		Code: "config-omitted", Severity: Error, Group: Proxies, Page: "reference/changes#rejected-configuration",
 		Reported: true, Grace: 15 * time.Second,
 		Meaning: "Envoy's configuration lacks something that a proxy has declared",
 		Remedy: "fix the reported problem: until then, requests that need this part of Envoy's configuration " +
@@ -50,21 +50,24 @@ var (
 			"SIGTERM, requests in flight finish first",
 	})
 	EnvoyRestarting = declare(Kind{
-		Code: "envoy-restarting", Severity: Warning, Group: Proxies, Page: "operations/monitoring",
+		Code: "envoy-restarting", Severity: Warning, Group: Proxies,
+		Page:     "operations/observability#problems-and-control-loops",
 		Reported: true,
 		Meaning:  "A proxy's Envoy keeps exiting, or cannot be started again",
 		Remedy: "read envoy/envoy.log in the proxy's --data-dir; 'killed' or exit status 137 usually means that " +
 			"the memory limit is too low. Each exit closes all connections",
 	})
 	FailoverDenied = declare(Kind{
-		Code: "failover-denied", Severity: Warning, Group: Proxies, Page: "guides/hardened-namespaces",
+		Code: "failover-denied", Severity: Warning, Group: Proxies,
+		Page:     "guides/sidecar-injection#hardened-namespaces",
 		Reported: true,
 		Meaning:  "NetworkPolicies deny connections that a failover would need",
 		Remedy: "set the chart value networkPolicy.enabled and list the namespace in networkPolicy.namespaces, " +
 			"or allow the reported connections in your own NetworkPolicies",
 	})
 	IsolationBypassed = declare(Kind{
-		Code: "isolation-bypassed", Severity: Warning, Group: Proxies, Page: "reference/egress-isolation",
+		Code: "isolation-bypassed", Severity: Warning, Group: Proxies,
+		Page:     "reference/network-flows#networkpolicies-at-egress-gateways",
 		Reported: true,
 		Meaning:  "A gateway carries connections within a cluster that its NetworkPolicies may not allow",
 		Remedy: "inject sidecars into the Service's pods, or allow only the intended clients with an " +
@@ -91,13 +94,13 @@ var (
 			"ports",
 	})
 	Nack = declare(Kind{
-		Code: "nack", Severity: Error, Group: Proxies, Page: "concepts/data-plane",
+		Code: "nack", Severity: Error, Group: Proxies, Page: "reference/changes#rejected-configuration",
 		Meaning: "An Envoy has rejected its configuration",
 		Remedy: "fix the reported problem, usually a port that is already in use; Envoy keeps the last " +
 			"configuration that it accepted",
 	})
 	PlainClients = declare(Kind{
-		Code: "plain-clients", Severity: Info, Group: Proxies, Page: "guides/mtls",
+		Code: "plain-clients", Severity: Info, Group: Proxies, Page: "guides/authorization#require-mtls",
 		Reported: true,
 		Meaning:  "Clients without a sidecar connect to pods with one, which strict mode would prevent",
 		Remedy: "before you set hanse.dev/mesh=strict, give the clients a sidecar, or list the ports in the " +
@@ -111,20 +114,21 @@ var (
 			"hanse.dev/detect-protocols=true",
 	})
 	PortOpen = declare(Kind{
-		Code: "port-open", Severity: Error, Group: Proxies, Page: "guides/policy-coverage",
+		Code: "port-open", Severity: Error, Group: Proxies,
+		Page:     "guides/authorization#where-policies-are-enforced",
 		Reported: true,
 		Meaning:  "Other machines can connect to an application past the proxy that enforces its policies",
 		Remedy: "make the application listen only on loopback, or start its proxy with --capture, which closes " +
 			"the port to other machines while a policy restricts it",
 	})
 	ProxyAway = declare(Kind{
-		Code: "proxy-away", Severity: Warning, Group: Proxies, Page: "reference/disconnected-proxies",
+		Code: "proxy-away", Severity: Warning, Group: Proxies, Page: "reference/sidecars#disconnected-proxies",
 		Meaning: "A proxy is not connected to its agent",
 		Remedy: "check that the proxy is running and can reach its agent, and read its log. If its Envoy is " +
 			"still running, traffic continues",
 	})
 	ProxyDraining = declare(Kind{
-		Code: "proxy-draining", Severity: Info, Group: Proxies, Page: "operations/draining",
+		Code: "proxy-draining", Severity: Info, Group: Proxies, Page: "operations/maintenance",
 		Meaning: "A proxy has been drained",
 		Remedy:  "after maintenance, run 'hanse proxy undrain' on the proxy's host",
 	})
@@ -141,14 +145,15 @@ var (
 			"what is missing; 'hanse get workload CLUSTER/NAME -o yaml' shows the workload's full state",
 	})
 	RequestsRefused = declare(Kind{
-		Code: "requests-refused", Severity: Warning, Group: Proxies, Page: "guides/partial-outages",
+		Code: "requests-refused", Severity: Warning, Group: Proxies, Page: "guides/failover#partial-outages",
 		Reported: true,
 		Meaning:  "A proxy sends requests elsewhere, because its application fails or hangs",
 		Remedy: "no request to the application succeeds: read its log, and fix it or add capacity. Requests " +
 			"return when it recovers; 'shift: false' in a FailoverPolicy turns the refusals off",
 	})
 	SidecarBlocked = declare(Kind{
-		Code: "sidecar-blocked", Severity: Error, Group: Proxies, Page: "reference/network-flows",
+		Code: "sidecar-blocked", Severity: Error, Group: Proxies,
+		Page:    "reference/network-flows#network-flows-in-kubernetes",
 		Meaning: "NetworkPolicies block connections that sidecars need",
 		Remedy: "add the reported port to the NetworkPolicies; the chart value networkPolicy.namespaces allows " +
 			"a namespace to reach the agent",
@@ -167,7 +172,8 @@ var (
 		Remedy:   "replace the pods, for example with 'kubectl rollout restart'",
 	})
 	SocketLB = declare(Kind{
-		Code: "socket-lb", Severity: Warning, Group: Proxies, Page: "guides/sidecar-injection",
+		Code: "socket-lb", Severity: Warning, Group: Proxies,
+		Page:     "guides/sidecar-injection#socket-load-balancing",
 		Reported: true,
 		Meaning: "A cluster's network replaces the addresses of Services in connect(), which hides them from " +
 			"sidecars",
@@ -175,7 +181,7 @@ var (
 			"bpfConnectTimeLoadBalancing: Disabled), then restart the reported pods",
 	})
 	StrictRejected = declare(Kind{
-		Code: "strict-rejected", Severity: Warning, Group: Proxies, Page: "guides/mtls",
+		Code: "strict-rejected", Severity: Warning, Group: Proxies, Page: "guides/authorization#require-mtls",
 		Reported: true,
 		Meaning:  "Pods in strict mode close connections in plain text",
 		Remedy: "if the clients are legitimate, give them a sidecar, or list the ports in the pods' annotation " +
@@ -196,7 +202,7 @@ var (
 		Remedy:   "fix the reported problem in the workload's --upstream",
 	})
 	WorkloadLost = declare(Kind{
-		Code: "workload-lost", Severity: Warning, Group: Proxies, Page: "reference/disconnected-proxies",
+		Code: "workload-lost", Severity: Warning, Group: Proxies, Page: "reference/sidecars#disconnected-proxies",
 		Reported: true,
 		Meaning:  "A proxy ended without withdrawing its workload, and has not come back",
 		Remedy: "check the workload's host and restart its proxy. If it is permanently gone, run 'hanse " +

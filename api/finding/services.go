@@ -5,7 +5,7 @@ import "time"
 // The findings about exports and failover.
 var (
 	ConnectionsStranded = declare(Kind{
-		Code: "connections-stranded", Severity: Warning, Group: Services, Page: "guides/single-writers",
+		Code: "connections-stranded", Severity: Warning, Group: Services, Page: "guides/databases#single-writers",
 		Reported: true, Grace: 30 * time.Second,
 		Meaning: "TCP connections stay in a cluster that gets no new ones",
 		Remedy:  "make the clients reconnect, or limit the lifetime of connections in their pools",
@@ -30,7 +30,7 @@ var (
 			"'hanse explain CLUSTER NAMESPACE/NAME' names the policy",
 	})
 	ImportersDisagree = declare(Kind{
-		Code: "importers-disagree", Severity: Warning, Group: Services, Page: "guides/single-writers",
+		Code: "importers-disagree", Severity: Warning, Group: Services, Page: "guides/databases#single-writers",
 		Meaning: "Clusters send the requests for a service with manual failback to different clusters",
 		Remedy: "run 'hanse failback POLICY', or reconnect the silent agents; if only one cluster may get " +
 			"writes, name it as active in the FailoverPolicy",
@@ -46,7 +46,8 @@ var (
 			"with all namespaces; the cluster's services are unavailable meanwhile",
 	})
 	NobodyImports = declare(Kind{
-		Code: "nobody-imports", Severity: Warning, Group: Services, Page: "guides/environments",
+		Code: "nobody-imports", Severity: Warning, Group: Services,
+		Page:    "guides/service-discovery#keep-development-and-production-apart",
 		Meaning: "The ImportRules of all allowed clusters exclude an exported service",
 		Remedy: "add the service to an ImportRule of a cluster that needs it, or start its workloads without " +
 			"--export",
@@ -57,12 +58,13 @@ var (
 		Remedy:  "add member clusters to the rule's importers (spec.to)",
 	})
 	NothingReady = declare(Kind{
-		Code: "nothing-ready", Severity: Warning, Group: Services, Page: "guides/failure-origins",
+		Code: "nothing-ready", Severity: Warning, Group: Services,
+		Page:    "operations/troubleshooting#find-the-origin-of-a-failure",
 		Meaning: "A service has no ready endpoints. An error while requests to it fail",
 		Remedy:  "check the service's workloads in the clusters that export it, or stop exporting it there",
 	})
 	PodsCutOff = declare(Kind{
-		Code: "pods-cut-off", Severity: Error, Group: Services, Page: "concepts/kubernetes",
+		Code: "pods-cut-off", Severity: Error, Group: Services, Page: "concepts/architecture#in-kubernetes",
 		Reported: true,
 		Meaning:  "Pods cannot call other clusters, because Hanse's pods that they need for it are not ready",
 		Remedy: "check the reported pods in that cluster: run 'kubectl --namespace hanse-system get pods', and " +
@@ -76,17 +78,18 @@ var (
 			"first one receive requests",
 	})
 	SiteProblem = declare(Kind{
-		Code: "site-problem", Severity: Warning, Group: Services, Page: "operations/monitoring",
+		Code: "site-problem", Severity: Warning, Group: Services,
+		Page:    "operations/observability#problems-and-control-loops",
 		Meaning: "An agent reports a problem that has no finding of its own",
 		Remedy:  "fix the reported problem in the cluster",
 	})
 	SwitchoverPaused = declare(Kind{
-		Code: "switchover-paused", Severity: Error, Group: Services, Page: "guides/single-writers",
+		Code: "switchover-paused", Severity: Error, Group: Services, Page: "guides/databases#single-writers",
 		Meaning: "A switchover has not been completed, so no cluster is active",
 		Remedy:  "run 'hanse switchover POLICY --to CLUSTER', with the former cluster to go back",
 	})
 	TrafficShifted = declare(Kind{
-		Code: "traffic-shifted", Severity: Warning, Group: Services, Page: "guides/partial-outages",
+		Code: "traffic-shifted", Severity: Warning, Group: Services, Page: "guides/failover#partial-outages",
 		Reported: true,
 		Meaning:  "Requests avoid a zone or cluster that is ready, but fails or is slow",
 		Remedy: "fix the failing or slow zone or cluster, or add capacity there if the requests never return " +

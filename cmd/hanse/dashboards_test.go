@@ -103,7 +103,7 @@ func expressions(t *testing.T) map[string]string {
 	return out
 }
 
-// Labels that belong to a target, not to a metric: docs/operations/monitoring.md says how Prometheus gets them.
+// Labels that belong to a target, not to a metric: docs/operations/observability.md says how Prometheus gets them.
 var targetLabels = map[string]bool{"hanse_cluster": true, "hanse_region": true}
 
 var metricName = regexp.MustCompile(`\b(hanse|envoy)[:_][a-z0-9_:]+`)

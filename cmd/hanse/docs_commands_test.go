@@ -221,7 +221,7 @@ func TestDocumentationLinks(t *testing.T) {
 	listed := readSource(t, index)
 	for _, page := range docPages(t)[1:] {
 		name := pageName(page)
-		if path, _ := filepath.Rel("docs", name); name != index && releasedPages[name] == "" && !strings.Contains(listed, "]("+path+")") {
+		if path, _ := filepath.Rel("docs", name); name != index && !strings.Contains(listed, "]("+path+")") {
 			t.Errorf("%s does not lead to %s", index, name)
 		}
 	}

@@ -23,13 +23,13 @@ type matrixRow struct {
 // matrixLine matches a row of the table that e2e/matrix writes. Only a fault's first row has its name.
 var matrixLine = regexp.MustCompile(`^\| ([^|]*) \| (\w+) \| (\d+) \| (\d+)(?: \(\d+ POST\))?(?: \(kept: (\d+)\))? \| \d+ \| \d+ \| (?:–|([\d.]+) s) \|`)
 
-// matrixRows reads the fault matrix from the benchmarks, so that summaries cannot contradict it.
+// matrixRows reads the fault matrix from its page, so that summaries cannot contradict it.
 func matrixRows(t *testing.T) []matrixRow {
-	_, table, _ := strings.Cut(readSource(t, "docs/benchmarks/failover.md"), "<!-- matrix:begin -->\n")
+	_, table, _ := strings.Cut(readSource(t, "docs/development/fault-matrix.md"), "<!-- matrix:begin -->\n")
 	table, _, _ = strings.Cut(table, "\n<!-- matrix:end -->")
 	lines := strings.Split(table, "\n")
 	if len(lines) < 3 {
-		t.Fatal("the benchmarks have no fault matrix")
+		t.Fatal("the page has no fault matrix")
 	}
 	var rows []matrixRow
 	fault := ""

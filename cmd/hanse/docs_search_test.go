@@ -36,7 +36,12 @@ func TestDocumentationHeadingsHaveSearchTerms(t *testing.T) {
 
 // releasedPages are the paths that released artifacts mention, each with the artifact. They must keep leading somewhere.
 var releasedPages = map[string]string{
-	"docs/policies.md": "the CRDs",
+	"docs/policies.md":                "the CRDs",
+	"docs/get-started/kubernetes.md":  "an error of hanse cluster join",
+	"docs/guides/canary-rollouts.md":  "the help of hanse rollout",
+	"docs/guides/relays.md":           "the self-test's remedies",
+	"docs/operations/platforms.md":    "the self-test's remedies",
+	"docs/reference/configuration.md": "the packages' configuration files",
 }
 
 func TestDocumentationKeepsReleasedPaths(t *testing.T) {

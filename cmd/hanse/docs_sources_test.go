@@ -213,12 +213,21 @@ func findingReference() string {
 		b.WriteString("| Code | Severity | Meaning | What to do |\n|---|---|---|---|\n")
 		for _, code := range g.Codes() {
 			k := finding.Of(code)
-			fmt.Fprintf(&b, "| <a id=%q></a>[`%s`](../%s.md) | %s | %s | %s |\n",
-				code, code, k.Page, k.Severity, escaped(k.Meaning), escaped(k.Remedy))
+			fmt.Fprintf(&b, "| <a id=%q></a>[`%s`](../%s) | %s | %s | %s |\n",
+				code, code, pageLink(k.Page), k.Severity, escaped(k.Meaning), escaped(k.Remedy))
 		}
 		b.WriteString("\n")
 	}
 	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// pageLink turns a finding's page, which may end in an anchor, into a link from the directory docs.
+func pageLink(page string) string {
+	name, anchor, found := strings.Cut(page, "#")
+	if !found {
+		return name + ".md"
+	}
+	return name + ".md#" + anchor
 }
 
 // differenceReference is a table for each group of e2e/ordinary/differences.yaml.

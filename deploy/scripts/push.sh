@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the image, hanse and the tested Envoy, and pushes it as IMAGE: "make push". docs/operations/images.md lists the variables.
+# Builds the image, hanse and the tested Envoy, and pushes it as IMAGE: "make push". docs/operations/install.md lists the variables.
 # This script and those that it runs must also work on macOS, with Bash 3.2 and BSD's tools.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

@@ -278,7 +278,7 @@ var suites = []suite{
 	},
 	{
 		target: "e2e-matrix",
-		about: "Run the fault matrix alone and write its table into docs/benchmarks/failover.md " +
+		about: "Run the fault matrix alone and write its table into docs/development/fault-matrix.md " +
 			"(ROW=part_of_a_name runs some rows and writes nothing)",
 		needs:    "User namespaces, an idle machine",
 		packages: "e2e/matrix",
@@ -354,8 +354,8 @@ var suites = []suite{
 			"rotations, as root",
 		needs:    "Root; `default-jdk-headless maven python3-venv openssl postgresql`; nginx or apt",
 		packages: "e2e/trust",
-		paths: "trust/svid proxy/workloadapi deploy/scripts/spiffe.sh docs/guides/workload-api.md " +
-			"docs/guides/own-ca.md",
+		paths: "trust/svid proxy/workloadapi deploy/scripts/spiffe.sh docs/guides/spiffe.md " +
+			"docs/operations/certificates.md",
 		filter: "TestIdentities",
 		setup:  []string{"HANSE_SPIFFE=$(deploy/scripts/spiffe.sh)"},
 		long:   once,
@@ -606,7 +606,7 @@ var suites = []suite{
 			"(FLAGGER=DIR)",
 		needs:    realClusters + ", [Flagger](#flagger-cert-manager-and-calico)",
 		packages: kube,
-		paths:    "deploy/flagger docs/guides/flagger.md",
+		paths:    "deploy/flagger docs/guides/canary-rollouts.md",
 		filter:   "TestFlagger",
 		setup:    []string{`HANSE_FLAGGER=$(realpath -e "${FLAGGER` + directoryOf + `}")`},
 		long:     once,
@@ -616,7 +616,7 @@ var suites = []suite{
 		about:    "Issue and renew certificates with a real cert-manager and pebble, as root (CERT_MANAGER=DIR)",
 		needs:    realClusters + ", [cert-manager](#flagger-cert-manager-and-calico)",
 		packages: kube,
-		paths:    "trust/upstream/certmanager docs/guides/cert-manager.md docs/guides/global-names.md",
+		paths:    "trust/upstream/certmanager docs/guides/ingress.md docs/guides/global-names.md",
 		filter:   "TestCertManager",
 		setup:    []string{`HANSE_CERT_MANAGER=$(realpath -e "${CERT_MANAGER` + directoryOf + `}")`},
 		long:     once,

@@ -53,7 +53,7 @@ func TestCertManager(t *testing.T) {
 }
 
 func (a *acmeShop) applyExample(t *testing.T, issuer string) {
-	example := guideExample(t, "cert-manager.md", issuer)
+	example := guideExample(t, "ingress.md", issuer)
 	example = strings.Replace(example, "acme.example.org/directory", pebbleACME+"/dir", 1)
 	must(t, a.first.ApplyWhenServed(a.ctx, example))
 }
@@ -138,9 +138,9 @@ func (a *acmeShop) gateway(t *testing.T) {
 
 // waitAsDocumented runs the guide's `kubectl wait`, and compares its output with the guide's.
 func (a *acmeShop) waitAsDocumented(t *testing.T) {
-	const guide = "guides/cert-manager.md"
-	command := fromManual(t, guide, `(?m)^kubectl (wait .*)`)
-	shown := fromManual(t, guide, "(?s)kubectl wait .*?```text\n(.*?)```")
+	const guide = "guides/ingress.md"
+	command := fromManual(t, guide, `(?m)^kubectl (wait .* certificate/.*)`)
+	shown := fromManual(t, guide, "(?s)kubectl wait \\S+ certificate/.*?```text\n(.*?)```")
 	args := append(strings.Fields(command), "--kubeconfig", a.first.KubeconfigFile())
 	out, err := exec.CommandContext(a.ctx, installedProgram(t, "kubectl"), args...).CombinedOutput()
 	must(t, err, suite.Expect(string(out) == shown, "the output is %q, and the guide shows %q", out, shown))
@@ -160,7 +160,7 @@ func (a *acmeShop) allowPolicy(t *testing.T) {
   spec: {target: {namespaces: [shop]}, action: Allow, rules: [{from: [{namespaces: [shop]}], to: [{paths: [/]}]}]}}`))
 	awaitRenewal := a.renew(t, "shop")
 	a.awaitBlockedChallenge(t, "403")
-	must(t, a.applyDocuments(guideExample(t, "cert-manager.md", "acme-solvers")))
+	must(t, a.applyDocuments(guideExample(t, "ingress.md", "acme-solvers")))
 	awaitRenewal()
 }
 

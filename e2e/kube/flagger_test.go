@@ -97,7 +97,7 @@ func webVersion(version, flags string) app {
 func (f *flaggerShop) deploy(t *testing.T) {
 	f.expectInjection(t)
 	f.run(t, webVersion("v1", "").controller("Deployment", "")+httpService("web", "web")+publicGateway("web", 80))
-	f.run(t, guideExample(t, "flagger.md", "kind: ServiceExport"))
+	f.run(t, guideExample(t, "canary-rollouts.md", "kind: ServiceExport"))
 	f.run(t, app{name: "probe", labels: withoutSidecar}.pod(), "probe")
 	imported, public := "web.shop.svc.clusterset.local:80", f.publicAddress(t)+":80"
 	must(t, f.awaitRollouts(f.first))
@@ -178,7 +178,7 @@ func (f *flaggerShop) expectRollback(t *testing.T, metric string) {
 
 func (f *flaggerShop) takeover(t *testing.T) {
 	start := time.Now()
-	f.run(t, sixTimesFaster.Replace(guideExample(t, "flagger.md", "kind: Canary")))
+	f.run(t, sixTimesFaster.Replace(guideExample(t, "canary-rollouts.md", "kind: Canary")))
 	f.awaitPhase(t, "Initialized", "Failed")
 	f.expectOnly(t, "v1")
 	f.expectNoFailure(t, start, "v1")

@@ -39,11 +39,11 @@ func (w *peerWorld) write(name, text string) {
 	must(w.t, os.WriteFile(filepath.Join(w.dir, name), []byte(text), 0o600))
 }
 
-func (w *peerWorld) guide(name string) string { return string(w.read("../../docs/guides/" + name)) }
+func (w *peerWorld) guide(name string) string { return string(w.read("../../docs/" + name)) }
 
 // example returns the code block of the Workload API's guide that starts with a text.
 func (w *peerWorld) example(start string) string {
-	block := regexp.MustCompile("\n" + regexp.QuoteMeta(start) + "[^`]*").FindString(w.guide("workload-api.md"))
+	block := regexp.MustCompile("\n" + regexp.QuoteMeta(start) + "[^`]*").FindString(w.guide("guides/spiffe.md"))
 	must(w.t, suite.Expect(block != "", "the guide has no example %q", start))
 	return block
 }

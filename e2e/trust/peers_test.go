@@ -172,7 +172,7 @@ func (w *peerWorld) startPeer(name string, a *svidApp, argv ...string) {
 
 // adoptCompany installs an intermediate below two RSA CAs. The root has no key usage, and the issuer has the name constraints of the guide.
 func (w *peerWorld) adoptCompany() {
-	constraints := regexp.MustCompile(`nameConstraints=.*`).FindString(w.guide("own-ca.md"))
+	constraints := regexp.MustCompile(`nameConstraints=.*`).FindString(w.guide("operations/certificates.md"))
 	const extensions = "basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign\nsubjectKeyIdentifier=hash\n"
 	w.write("eu.ext", extensions)
 	w.write("issuing.ext", extensions+strings.Replace(constraints, "eu.acme.example", w.eu.id.TrustDomain().Name(), 1))

@@ -4,7 +4,7 @@
 // Envoy applies Rules and two circuit breakers, which all its threads share, and reports requests. A Gate reads that
 // and returns Settings. So no script runs for a request, and no request waits for the proxy.
 //
-// It is pure. docs/concepts/failover.md explains the behaviour, and e2e/incident/sim scores it.
+// It is pure. docs/guides/failover.md explains the behaviour, and e2e/incident/sim scores it.
 package reflex
 
 import "time"

@@ -42,7 +42,7 @@ var (
 // and wakes the process three times for each ping.
 //
 // With gRPC's, an idle agent needs four times the CPU for injected pods, which for 3,000 is more than the chart
-// requests. An agent that gets only that much then loses healthy sidecars; docs/reference/costs.md has the figures.
+// requests. An agent that gets only that much then loses healthy sidecars; docs/benchmarks.md has the figures.
 // gRPC's interval cannot be long either: a proxy that hears nothing for agentSilentTime sends a request instead.
 type pinger struct {
 	shaken

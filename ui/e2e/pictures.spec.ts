@@ -1,4 +1,4 @@
-// The pictures of docs/operations/web-ui.md: 'make e2e-ui TEST=pictures PICTURES=1' takes them anew.
+// The pictures of docs/operations/observability.md: 'make e2e-ui TEST=pictures PICTURES=1' takes them anew.
 
 import { shop } from './graphs'
 import { answer, struck, test } from './made'

@@ -215,7 +215,7 @@ func (s *summary) row(name string) string {
 		s.better, s.worse, s.outlasting)
 }
 
-// The aim is that no incident is worse. docs/benchmarks/partial-outages.md explains those that are.
+// The aim is that no incident is worse. docs/benchmarks.md explains those that are.
 func TestGeneratedIncidents(t *testing.T) {
 	comparisons := make([]comparison, *seeds)
 	var judging errgroup.Group
