@@ -128,7 +128,7 @@ func (w *world) awaitHealth() {
 	for _, from := range []string{plant, office} {
 		suite.Until(w.t, func() error { _, err := w.get(from); return err })
 		suite.Until(w.t, func() error {
-			out, err := w.Run(w.ctx, "explain", from, "shop/"+other(from)+":http", "-o", "json")
+			out, err := w.Run(w.ctx, "explain", from, "shop/"+other(from)+":http")
 			return errors.Join(err, suite.Expect(strings.Count(out, "own probes: good") == 2, "%s does not reach both relays: %s", from, out))
 		})
 	}
