@@ -73,8 +73,10 @@ type Report struct {
 	Removed []LostNode `json:"removed"`
 	// Access is everything in the node's state that lets somebody in.
 	Access []backup.Grant `json:"access"`
-	Action string         `json:"action"`
-	DryRun bool           `json:"dryRun"`
+	// Writers are those of the node's state, if it may lack a switchover.
+	Writers []backup.Writer `json:"writers,omitempty"`
+	Action  string          `json:"action"`
+	DryRun  bool            `json:"dryRun"`
 }
 
 // Open reads the node's state into a report.
@@ -184,6 +186,9 @@ func (s *Survivor) describe() error {
 	complete := !s.FromCopy && len(rest) == 0 && !self.Replica && len(held.Peers) == 1
 	if complete && len(s.Revoke) == 0 {
 		s.Report.Action = Unchanged
+	}
+	if !complete {
+		s.Report.Writers = backup.Writers(v)
 	}
 	var err error
 	s.Report.Access, err = Grants(v, s.Access, !complete)
