@@ -185,6 +185,19 @@ func TestATroubleThatGrowsKeepsItsBeginning(t *testing.T) {
 	}
 }
 
+// Otherwise the change that has caused the second fault would seem to have come after it.
+func TestASecondFaultOfAServiceIsNotAsOldAsTheVictimsOfTheFirst(t *testing.T) {
+	const ledger = "service/shop/ledger"
+	failing := diagnose.Finding{Code: "requests-failing", Group: finding.Traffic, Subject: ledger}
+	rejected := diagnose.Finding{Code: "requests-rejected", Group: finding.Traffic, Subject: ledger}
+	victim := diagnose.Finding{Code: failing.Code, Group: finding.Traffic, Subject: "service/shop/web", Cause: ledger}
+	first, second := time.Unix(60, 0), time.Unix(120, 0)
+	since := Since{}.Seen(first, []diagnose.Finding{failing, victim}).Seen(second, []diagnose.Finding{rejected, victim})
+	if got := since.Of(rejected); !got.Equal(second) {
+		t.Errorf("the rejections began at %s, want %s", got.UTC(), second.UTC())
+	}
+}
+
 func TestWhatADeadRegionCosts(t *testing.T) {
 	offer := func(c model.ClusterName, ready uint32) view.Offer {
 		return view.Offer{Cluster: c, Capacity: []model.Capacity{{Ready: ready, Total: 2}}}

@@ -54,6 +54,10 @@ func (s Since) Seen(at time.Time, findings []diagnose.Finding) Since {
 func (s Since) explained(findings []diagnose.Finding) map[string]time.Time {
 	out := map[string]time.Time{}
 	for _, x := range findings {
+		if x.Group == finding.Traffic {
+			// Its age is that of an earlier fault of the same subject, whose effects outlast it.
+			continue
+		}
 		first, seen := s[faultOf(x)]
 		if last, known := out[x.Cause]; x.Cause != "" && seen && (!known || first.Before(last)) {
 			out[x.Cause] = first
