@@ -73,7 +73,8 @@ func (d *diagnosis) failover() {
 		slices.Sort(clusters)
 		why := "a FailoverPolicy with 'only' excludes those that are ready"
 		if name, o := route.PolicyFor(policies, service, model.Locality{}); o.Active != "" {
-			why = "its active cluster " + o.Active + " has none for them; 'hanse switchover " + name + "' makes another one active"
+			why = "its active cluster " + o.Active + " has none for them; " +
+				"'hanse switchover " + name + " --to CLUSTER' makes another one active"
 		}
 		d.addAs(severity, finding.FailoverBlocked, subject,
 			"has no ready endpoints for clients in "+model.FewNames(clusters)+": "+why, clusters)
