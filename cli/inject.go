@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -132,7 +133,11 @@ func (m *manifests) read(text string) error {
 func (m *manifests) add(document textfile.Document) error {
 	outcome, err := inject.Manifest(document.Content, m.config)
 	if err != nil {
-		return fmt.Errorf("line %d: %w", document.Line(), err)
+		var path []string
+		if failure, ok := errors.AsType[*inject.ManifestError](err); ok {
+			path = failure.Path
+		}
+		return fmt.Errorf("line %d: %w", document.Line(path...), err)
 	}
 	m.injected, m.warnings = m.injected+outcome.Injected, append(m.warnings, outcome.Skipped...)
 	text := []byte(document.Text)

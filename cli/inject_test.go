@@ -89,3 +89,29 @@ func TestInjectPrintsNothingAfterAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestInjectNamesTheItemThatFails(t *testing.T) {
+	const (
+		good = "{apiVersion: v1, kind: Pod, spec: {containers: [{name: web}]}}"
+		bad  = "{apiVersion: v1, kind: Pod}"
+		list = "apiVersion: v1\nkind: List\nitems:\n"
+	)
+	for name, c := range map[string]struct{ input, want string }{
+		"a List":           {list + "- " + good + "\n- " + bad + "\n- " + bad, "line 5: items[1]: Pod"},
+		"a later document": {good + "\n---\n" + list + "- " + bad, "line 6: items[0]: Pod"},
+		"items without a kind": {
+			"apiVersion: v1\nkind: PodList\nitems:\n- spec: {}\n- metadata: {name: web}",
+			"line 5: items[1]: Pod web has no spec",
+		},
+		"a List in a List": {
+			list + "- kind: List\n  items:\n  - " + good + "\n  - " + bad, "line 7: items[0].items[1]: Pod",
+		},
+		"a JSON array":          {"[\n{},\n" + `{"apiVersion": "v1", "kind": "Pod"}]`, "line 3: [1]: Pod"},
+		"a workload with items": {"apiVersion: v1\nkind: Pod\nitems:\n- " + bad, "line 1: Pod"},
+	} {
+		out, _, err := runInject(c.input)
+		if out != "" || err == nil || !strings.Contains(err.Error(), "standard input: "+c.want) {
+			t.Errorf("%s: got %v and %q, want %q", name, err, out, c.want)
+		}
+	}
+}

@@ -33,16 +33,33 @@ type Outcome struct {
 	Skipped  []string
 }
 
-// Manifest adds sidecars to a decoded Kubernetes object in place, if it is a workload or a list with workloads.
+// ManifestError is the failure of one workload.
+type ManifestError struct {
+	// Path leads to the workload through lists, as in "items", "[2]". It is empty for the object itself.
+	Path []string
+	Err  error
+}
+
+func (e *ManifestError) Error() string {
+	if len(e.Path) == 0 {
+		return e.Err.Error()
+	}
+	return strings.ReplaceAll(strings.Join(e.Path, "."), ".[", "[") + ": " + e.Err.Error()
+}
+
+func (e *ManifestError) Unwrap() error { return e.Err }
+
+// Manifest adds sidecars to a decoded Kubernetes object in place, if it is a workload or a list with workloads. Its
+// error is a *ManifestError.
 func Manifest(content any, c Config) (Outcome, error) {
 	var out Outcome
-	err := out.add(content, schema.GroupKind{}, c)
+	err := out.add(content, nil, schema.GroupKind{}, c)
 	return out, err
 }
 
-func (o *Outcome) addAll(items []any, kind schema.GroupKind, c Config) error {
-	for _, item := range items {
-		if err := o.add(item, kind, c); err != nil {
+func (o *Outcome) addAll(items []any, at []string, kind schema.GroupKind, c Config) error {
+	for i, item := range items {
+		if err := o.add(item, append(slices.Clip(at), fmt.Sprintf("[%d]", i)), kind, c); err != nil {
 			return err
 		}
 	}
@@ -50,9 +67,9 @@ func (o *Outcome) addAll(items []any, kind schema.GroupKind, c Config) error {
 }
 
 // add takes the kind for an object without one: the API server omits it from the items of a PodList.
-func (o *Outcome) add(content any, kind schema.GroupKind, c Config) error {
+func (o *Outcome) add(content any, at []string, kind schema.GroupKind, c Config) error {
 	if items, isArray := content.([]any); isArray {
-		return o.addAll(items, schema.GroupKind{}, c)
+		return o.addAll(items, at, schema.GroupKind{}, c)
 	}
 	fields, _ := content.(map[string]any)
 	object := unstructured.Unstructured{Object: fields}
@@ -61,14 +78,22 @@ func (o *Outcome) add(content any, kind schema.GroupKind, c Config) error {
 	}
 	if items, isList := fields["items"].([]any); isList && strings.HasSuffix(kind.Kind, "List") {
 		kind.Kind = strings.TrimSuffix(kind.Kind, "List")
-		return o.addAll(items, kind, c)
+		return o.addAll(items, append(slices.Clip(at), "items"), kind, c)
 	}
+	if err := o.addWorkload(object, kind, c); err != nil {
+		return &ManifestError{Path: at, Err: err}
+	}
+	return nil
+}
+
+// addWorkload ignores an object of another kind.
+func (o *Outcome) addWorkload(object unstructured.Unstructured, kind schema.GroupKind, c Config) error {
 	path, isWorkload := templates[kind]
 	if !isWorkload {
 		return nil
 	}
 	name := kind.Kind + " " + object.GetName() + object.GetGenerateName()
-	found, _, _ := unstructured.NestedFieldNoCopy(fields, path...)
+	found, _, _ := unstructured.NestedFieldNoCopy(object.Object, path...)
 	template, _ := found.(map[string]any)
 	if _, ok := template["spec"].(map[string]any); !ok {
 		return fmt.Errorf("%s has no %s", name, strings.Join(slices.Concat(path, []string{"spec"}), "."))

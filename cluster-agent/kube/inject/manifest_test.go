@@ -17,7 +17,7 @@ func TestWorkloadsAreFoundInEveryList(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &content); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Manifest(content, Config{}); err == nil || !strings.HasPrefix(err.Error(), "Deployment ") {
+		if _, err := Manifest(content, Config{}); err == nil || !strings.Contains(err.Error(), "]: Deployment ") {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
