@@ -60,7 +60,7 @@ type Config struct {
 	Brief bool
 }
 
-// Installer changes one cluster. It holds no state: everything is read anew, so that what was interrupted is repeated.
+// Installer changes one cluster. It reads every object again for each step, so that what was interrupted is repeated.
 type Installer struct {
 	Config
 	// proven is the last image that has passed ProveProxy.

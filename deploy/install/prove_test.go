@@ -26,3 +26,19 @@ func TestAnImageWhoseProxyCrashesIsNotInjected(t *testing.T) {
 		t.Errorf("%v, said %q", err, l.said)
 	}
 }
+
+func TestAnImageIsTriedOnce(t *testing.T) {
+	l := newLab(t)
+	wanted := l.upgrade(t)
+	l.status("hanse-agent", 2, 2)
+	helm.SetImage(wanted, "hanse:next", "proxyImage")
+	l.paused = func() { l.status("hanse-gateway", 2, 2) }
+	for range 2 {
+		if err := l.ProveProxy(t.Context(), l.plan(t, wanted)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if n := strings.Count(fmt.Sprint(l.said), "trying image"); n != 1 {
+		t.Errorf("it was tried %d times: %q", n, l.said)
+	}
+}
