@@ -146,10 +146,18 @@ test('a logout also ends a copy of the session', async ({ page }) => {
 test('the tokens of an admin who leaves are shown and revoked', async ({ page }) => {
   issuer.groups.set('ann', ['admin'])
   await login(page)
-  const create = async (...flags: string[]) => find(/hanse-operator-\S+/, await hanse('token', 'create', 'operator', ...flags))
-  const first = await create()
+  const create = async (...flags: string[]) => {
+    const output = await hanse('token', 'create', 'operator', '--role', 'admin', ...flags)
+    expect(output).toContain('exit 0')
+    return find(/hanse-operator-\S+/, output)
+  }
+  const dependent = await create()
+  const first = await create('--independent')
   const second = await create('--operator-token', first)
-  expect(await admin('delete', 'rolebinding/admin')).toMatch(/tokens stay valid .*user:corp\/ann/)
+  const deletion = await admin('delete', 'rolebinding/admin')
+  expect(deletion).toContain('tokens are revoked with their creator')
+  expect(deletion).toMatch(/tokens stay valid .*user:corp\/ann/)
+  expect(await hanse('whoami', '--operator-token', dependent)).toContain('was revoked')
   await expect.poll(() => admin('check')).toContain('token-orphaned')
   expect(await admin('token', 'revoke', '--owner', 'user:corp/ann')).toContain('exit 0')
   for (const token of [first, second]) expect(await hanse('whoami', '--operator-token', token)).toContain('was revoked')
