@@ -120,7 +120,10 @@ func (s *switching) run(ctx context.Context, name string) ([]switchover.Doubt, e
 		return nil, err
 	}
 	former := s.Order().Active
-	if s.to = cmp.Or(s.to, former); s.to != former {
+	// After a recovery, another cluster than the stored one may be serving.
+	moves := !s.pause && (s.to != former || s.Undone())
+	s.to = cmp.Or(s.to, former)
+	if moves {
 		// The first round changes nothing, so that a switchover that cannot finish causes no outage.
 		for _, paused := range slices.Compact([]bool{s.Order().Paused || s.force, true}) {
 			if doubts, err := s.step(ctx, former, paused, s.Serves); err != nil || len(doubts) > 0 && !s.force {

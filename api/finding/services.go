@@ -88,6 +88,12 @@ var (
 		Meaning: "A switchover has not been completed, so no cluster is active",
 		Remedy:  "run 'hanse switchover POLICY --to CLUSTER', with the former cluster to go back",
 	})
+	SwitchoverUndone = declare(Kind{
+		Code: "switchover-undone", Severity: Error, Group: Services, Page: "guides/databases#after-a-recovery",
+		Reported: true,
+		Meaning:  "A recovery has lost a switchover, which only the agents that saw it still follow",
+		Remedy:   "run 'hanse switchover POLICY --to CLUSTER' with the cluster that has the primary",
+	})
 	TrafficShifted = declare(Kind{
 		Code: "traffic-shifted", Severity: Warning, Group: Services, Page: "guides/failover#partial-outages",
 		Reported: true,

@@ -82,6 +82,8 @@ const (
 	ProblemKeysOld     ProblemCode = "keys-old"
 	// ProblemRemovalKept: a restore has brought back a cluster whose removal the agent knows of, and the agent keeps it out.
 	ProblemRemovalKept ProblemCode = "removal-kept"
+	// ProblemSwitchoverUndone: a recovery has brought back a former single writer, and the agent keeps the later one.
+	ProblemSwitchoverUndone ProblemCode = "switchover-undone"
 	// ProblemStateOlder: the agent's node has an older state than the agent, which does not follow it.
 	ProblemStateOlder ProblemCode = "state-older"
 	// ProblemMemoryLow: the agent is near its memory limit.

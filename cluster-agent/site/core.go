@@ -111,6 +111,8 @@ type Core struct {
 	session   sessionState
 	// keptOut are the members of the federation whose removal a restore has undone.
 	keptOut []model.ClusterName
+	// keptWriters are the FailoverPolicies whose switchover a recovery has undone.
+	keptWriters []string
 	// proxyAhead is the last time at which a proxy presented a newer state than the agent's.
 	proxyAhead time.Time
 	refused    []model.Refusal

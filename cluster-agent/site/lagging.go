@@ -108,7 +108,7 @@ func withoutRemoved(p *hansev1.State, known *state.View, self model.ClusterName)
 
 // laggingProblems reports what the agent does not take from the federation because it knows better; c.mu is held.
 func (c *Core) laggingProblems() []model.SiteProblem {
-	var out []model.SiteProblem
+	out := c.writerProblems()
 	for _, name := range c.keptOut {
 		out = append(out, model.SiteProblem{
 			Code: model.ProblemRemovalKept, Subject: model.ClusterSubject(name),

@@ -64,8 +64,9 @@ func (c *Core) State(p *hansev1.State) {
 	before := state.Decoded{View: c.view, Proto: c.viewProto}
 	c.mu.Unlock()
 	p, keptOut := withoutRemoved(p, before.View, c.cfg.Member.Cluster)
-	v, err := before.Next(p)
-	told := toldState{v, p, c.out.Uplink.Address()}
+	next, keptWriters, err := keepingWriters(before, p)
+	v := next.View
+	told := toldState{v, next.Proto, c.out.Uplink.Address()}
 	c.mu.Lock()
 	if c.stateFailure = err; err != nil {
 		c.mu.Unlock()
@@ -82,7 +83,7 @@ func (c *Core) State(p *hansev1.State) {
 		c.mu.Unlock()
 		return
 	}
-	c.session.past, c.keptOut = nil, keptOut
+	c.session.past, c.keptOut, c.keptWriters = nil, keptOut, keptWriters
 	c.adopt(told)
 	c.mu.Unlock()
 	c.passOn(told)

@@ -160,11 +160,10 @@ func (r *run) recoverFrom(ctx context.Context, first source) error {
 	return r.makeFirstNode(ctx, first, nil, args)
 }
 
-// makeFirstNode runs the command that recovers or restores a node, and lists what lost changes may have undone.
+// makeFirstNode runs the command that recovers or restores a node, and lists who has access afterwards.
 func (r *run) makeFirstNode(ctx context.Context, first source, input []byte, args []string) error {
 	var result struct {
-		Access  []backup.Grant  `json:"access"`
-		Writers []backup.Writer `json:"writers"`
+		Access []backup.Grant `json:"access"`
 	}
 	if err := first.site.inNode(ctx, first.ordinal, input, &result, args...); err != nil {
 		return err
@@ -176,12 +175,6 @@ func (r *run) makeFirstNode(ctx context.Context, first source, input []byte, arg
 		} else if grant.Kind == model.KindToken {
 			r.Say("    not %s, which is revoked: %s", grant.String(), grant.Detail)
 		}
-	}
-	if len(result.Writers) > 0 {
-		r.Say("  %s", backup.WritersWarning)
-	}
-	for _, writer := range result.Writers {
-		r.Say("    %s", writer)
 	}
 	return nil
 }

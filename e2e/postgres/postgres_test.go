@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -37,6 +38,7 @@ func TestMain(m *testing.M) { suite.Isolate(m, nil) }
 type world struct {
 	*local.Federation
 	net    *wan.Network
+	node   *local.Node
 	eu, us *database
 	// sent numbers the writes.
 	sent atomic.Int64
@@ -53,12 +55,12 @@ func raise(t *testing.T) *world {
 	f, err := suite.NewFederation("postgres.test", suite.Dir())
 	must(t, err)
 	ctx, home := t.Context(), suite.Host(network.Region("ap"))
-	w := &world{Federation: f.On(home), net: network, results: map[string][]string{}}
+	w := &world{Federation: f.On(home), net: network, node: home.Node("node", "ap"), results: map[string][]string{}}
 	w.eu, w.us = newDatabase(t, f, w.site("eu")), newDatabase(t, f, w.site("us"))
 	w.eu.start(t, nil)
 	w.eu.await(t, "create table writes (n bigint primary key, client text)", "")
 	w.us.start(t, w.eu)
-	must(t, w.RaiseNodes(ctx, home.Node("node", "ap")), w.Apply(ctx, documents))
+	must(t, w.RaiseNodes(ctx, w.node), w.Apply(ctx, documents))
 	for _, name := range sites {
 		s := w.site(name)
 		must(t, w.Join(ctx, s))
@@ -201,13 +203,63 @@ func TestOnlyTheActiveAndReadyClusterGetsWrites(t *testing.T) {
 	must(t, w.StartAgent(w.site("ap"), ""))
 	w.servedBy(t, "eu", sites...)
 
+	_, err := w.Run(t.Context(), "snapshot", "save", w.Data("snapshot"))
+	must(t, err)
 	w.partition(t, usClosed)
+	w.recoveries(t)
 	t.Logf("%d attempts; eu has received %v, and us %v", w.sent.Load(), w.eu.received(t, 0), w.us.received(t, 0))
 }
 
 func (w *world) settle(t *testing.T) {
 	_, err := w.Run(t.Context(), "wait")
 	must(t, err)
+}
+
+// recoveries restores a snapshot in which eu is active, while us is. Both databases are primaries by now.
+func (w *world) recoveries(t *testing.T) {
+	t.Log("a restore from before the switchover, which the operator repeats")
+	euClosed := w.closed(t, w.eu, sites...)
+	w.restore(t, "first")
+	w.Processes.Kill("agent-eu")
+	must(t, w.StartAgent(w.site("eu"), ""))
+	w.settle(t)
+	w.servedBy(t, "us", sites...)
+	w.switchover(t, 0, "us is active; in force", "--to", "us")
+	w.servedBy(t, "us", sites...)
+	w.awaitUndone(t, false)
+
+	t.Log("another restore, after which the operator returns to the snapshot's writer")
+	w.restore(t, "second")
+	euClosed()
+	w.switchover(t, 0, "eu is active; in force", "--to", "eu")
+	usClosed := w.closed(t, w.us, sites...)
+	w.servedBy(t, "eu", sites...)
+	w.awaitUndone(t, false)
+	usClosed()
+}
+
+// restore replaces the node with one from the snapshot, in a new directory.
+func (w *world) restore(t *testing.T, dir string) {
+	w.Processes.Kill(w.node.Name)
+	w.node.Dir = w.Data(dir)
+	restore := []string{
+		"snapshot", "restore", w.Data("snapshot"), "--yes", "--others-are-gone", "--keep-tokens=*",
+		"--root-key-file", filepath.Join(w.Dir, "root.key"),
+	}
+	_, err := w.Run(t.Context(), append(restore, w.NodeFlags(w.node)...)...)
+	must(t, err, w.StartNode(w.node, ""))
+	w.awaitUndone(t, true)
+	w.settle(t)
+	w.servedBy(t, "us", sites...)
+}
+
+func (w *world) awaitUndone(t *testing.T, want bool) {
+	t.Helper()
+	suite.Until(t, func() error {
+		out, err := w.Run(t.Context(), "check", "--only", "switchover-undone")
+		reported := strings.Contains(out, "still follow its later switchover to us")
+		return suite.Expect(reported == want && (err != nil) == want, "reported is not %t: %s %v", want, out, err)
+	})
 }
 
 func (w *world) partition(t *testing.T, usClosed func()) {

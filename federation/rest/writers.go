@@ -7,7 +7,6 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
-	"github.com/hanse-mesh/hanse/federation/backup"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
@@ -54,9 +53,11 @@ func movedWriters(now, then *state.View) (names []string) {
 
 // writersIn returns the policies that name a single writer.
 func writersIn(v *state.View) (out []policy.Document) {
-	for _, w := range backup.Writers(v) {
-		d, _ := v.Policy(model.Ref{Kind: string(policy.KindFailoverPolicy), Name: w.Policy})
-		out = append(out, d)
+	const kind = string(policy.KindFailoverPolicy)
+	for _, name := range v.Names(kind) {
+		if d, _ := v.Policy(model.Ref{Kind: kind, Name: name}); fenceOf(d).Active != "" {
+			out = append(out, d)
+		}
 	}
 	return out
 }

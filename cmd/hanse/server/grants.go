@@ -11,16 +11,6 @@ import (
 	"github.com/hanse-mesh/hanse/federation/backup"
 )
 
-// printWriters lists the single writers of a state that may lack a switchover.
-func printWriters(w io.Writer, writers []backup.Writer) {
-	if len(writers) > 0 {
-		_, _ = fmt.Fprintln(w, "\nWarning:", backup.WritersWarning)
-	}
-	for _, writer := range writers {
-		_, _ = fmt.Fprintln(w, " ", writer)
-	}
-}
-
 // printGrants lists every grant, however many there are: any of them may have been revoked in the lost changes. done says that they are in force already.
 func printGrants(w io.Writer, grants []backup.Grant, done bool) {
 	if len(grants) == 0 {

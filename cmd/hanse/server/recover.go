@@ -113,7 +113,6 @@ func printSurvivor(w io.Writer, s *recovery.Survivor) {
 	printLost(w, &s.Others)
 	if rep.Action != recovery.Unchanged {
 		printGrants(w, rep.Access, rep.Action == recovery.Recovered)
-		printWriters(w, rep.Writers)
 	}
 }
 

@@ -71,7 +71,6 @@ func (r *Refounding) Run(cmd *cobra.Command, out output.Output, b backup.Backup,
 	table := func(w io.Writer) {
 		describeRefounding(w, b, &first.Former)
 		printGrants(w, first.Access, false)
-		printWriters(w, backup.Writers(b.View))
 	}
 	if !dryRun {
 		if err := r.consent.confirm(cmd, &first.Former, b.Federation, "This machine will become the first node of the federation, restored from the backup. "+betterThanABackup, table); err != nil {
@@ -119,6 +118,5 @@ The former nodes are no longer members: make sure that none of them starts again
 		fmt.Fprintf(w, "  hanse server --name NAME --region REGION --join %s\n", t)
 	}
 	printGrants(w, made.Access, true)
-	printWriters(w, made.Writers)
 	fmt.Fprintln(w, "\nNo server needs the root key: remove the file from this machine.")
 }

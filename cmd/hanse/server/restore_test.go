@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -38,7 +37,7 @@ import (
 )
 
 // lostFederation returns a backup of a federation, and the file of its root key. Its node was at the address.
-func lostFederation(t *testing.T, address string, policies ...state.PutPolicy) (backup.Backup, string) {
+func lostFederation(t *testing.T, address string) (backup.Backup, string) {
 	t.Helper()
 	root, err := ca.NewRoot(ca.RootOptions{TrustDomain: "example.org", Now: time.Now()})
 	if err != nil {
@@ -59,12 +58,6 @@ func lostFederation(t *testing.T, address string, policies ...state.PutPolicy) (
 	}})
 	if r.Err != nil {
 		t.Fatal(r.Err)
-	}
-	for _, put := range policies {
-		entry := state.Entry{Version: model.CurrentVersion, At: time.Now(), Command: put}
-		if r := s.Apply(s.View().Index+1, entry); r.Err != nil {
-			t.Fatal(r.Err)
-		}
 	}
 	var file bytes.Buffer
 	if _, err := backup.Write(&file, s.View(), backup.Origin{Node: "old", At: time.Now()}); err != nil {
@@ -171,24 +164,6 @@ func TestAFederationThatLivesIsNotFoundedAgain(t *testing.T) {
 				process.UnlockDataDir()
 			}
 		})
-	}
-}
-
-func TestARestoreNamesItsSingleWriters(t *testing.T) {
-	failover := func(name, entry string) state.PutPolicy {
-		const format = `{"name":%q,"spec":{"namespace":"shop","services":[%[1]q],"failover":[{"from":"*",%s}]}}`
-		return state.PutPolicy{Kind: "FailoverPolicy", Name: name, JSON: fmt.Appendf(nil, format, name, entry)}
-	}
-	b, key := lostFederation(t, "old:1", failover("db", `"active":"eu"`), failover("elected", `"unready":"Reject"`),
-		failover("ledger", `"active":"us","paused":true`))
-	made := fixture.Must(refound(optionsIn(filepath.Join(t.TempDir(), "new")), key, b, time.Now()))
-	defer process.UnlockDataDir()
-	var out strings.Builder
-	explainRefounded(&out, "", made)
-	const want = backup.WritersWarning + "\n  FailoverPolicy/db sends its clients to eu\n" +
-		"  FailoverPolicy/ledger is paused at us\n"
-	if !strings.Contains(out.String(), want) {
-		t.Errorf("the output lacks the writers:\n%s", &out)
 	}
 }
 

@@ -75,6 +75,15 @@ func (f Facts) Serves(c model.ClusterName) bool {
 	return string(c) == f.Order().Active || f.offers(c) || slices.ContainsFunc(f.Doubts(), func(d Doubt) bool { return d.Cluster == c })
 }
 
+// Undone reports whether agents follow a later version of the policy, which a recovery has lost.
+func (f Facts) Undone() bool {
+	subject := model.PolicySubject(string(policy.KindFailoverPolicy), f.Policy.Name)
+	isUndone := func(p model.SiteProblem) bool { return p.Code == model.ProblemSwitchoverUndone && p.Subject == subject }
+	return slices.ContainsFunc(f.Clusters, func(c view.Cluster) bool {
+		return c.Status != nil && slices.ContainsFunc(c.Status.Problems, isUndone)
+	})
+}
+
 // Doubts returns what acknowledgements do not show: agents and proxies that cannot enforce the policy, and lost proxies, whose Envoys may still run.
 func (f Facts) Doubts() (out []Doubt) {
 	for _, c := range f.Clusters {

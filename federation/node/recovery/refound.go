@@ -45,9 +45,7 @@ type Refounded struct {
 	Removed []LostNode `json:"removed"`
 	// Access is everything in the backup that lets somebody in.
 	Access []backup.Grant `json:"access"`
-	// Writers are those of the backup.
-	Writers []backup.Writer `json:"writers,omitempty"`
-	DryRun  bool            `json:"dryRun"`
+	DryRun bool           `json:"dryRun"`
 }
 
 // NewFirstNode checks the root key, the data directory and the grants to revoke. It writes nothing.
@@ -110,7 +108,6 @@ func (f *FirstNode) makeWith(kept []node.FoundingToken, now time.Time, dryRun bo
 	made := Refounded{
 		Federation: b.Federation, SavedAt: b.SavedAt, Counts: b.Counts, Address: f.own.GRPCAddress, RESTAddress: f.own.RESTAddress,
 		NodeTokens: []string{}, Removed: f.Former.Lost, Access: f.Access, DryRun: dryRun,
-		Writers: backup.Writers(b.View),
 	}
 	var tokens []model.Token
 	for _, t := range kept {

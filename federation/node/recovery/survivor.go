@@ -73,10 +73,8 @@ type Report struct {
 	Removed []LostNode `json:"removed"`
 	// Access is everything in the node's state that lets somebody in.
 	Access []backup.Grant `json:"access"`
-	// Writers are those of the node's state, if it may lack a switchover.
-	Writers []backup.Writer `json:"writers,omitempty"`
-	Action  string          `json:"action"`
-	DryRun  bool            `json:"dryRun"`
+	Action string         `json:"action"`
+	DryRun bool           `json:"dryRun"`
 }
 
 // Open reads the node's state into a report.
@@ -186,9 +184,6 @@ func (s *Survivor) describe() error {
 	complete := !s.FromCopy && len(rest) == 0 && !self.Replica && len(held.Peers) == 1
 	if complete && len(s.Revoke) == 0 {
 		s.Report.Action = Unchanged
-	}
-	if !complete {
-		s.Report.Writers = backup.Writers(v)
 	}
 	var err error
 	s.Report.Access, err = Grants(v, s.Access, !complete)
