@@ -57,7 +57,8 @@ func (e enforcement) restrictsUnknown(d policy.Document) bool {
 	})
 }
 
-// movesWriter warns of a FailoverPolicy that changes the stored one's writer without a switchover, as a file does that was not updated after one.
+// movesWriter warns of a FailoverPolicy that names a first writer, or changes the stored one's without a switchover, as
+// a file does that was not updated after one.
 func (e enforcement) movesWriter(d policy.Document) []string {
 	next, ok := d.Policy.(*policy.FailoverPolicy)
 	if !ok {
@@ -67,6 +68,9 @@ func (e enforcement) movesWriter(d policy.Document) []string {
 	was, _ := stored.Spec.Fence()
 	now, _ := next.Spec.Fence()
 	switch {
+	case !was.Fenced() && now.Active != "":
+		return []string{"open connections to the service stay where they are for a minute, and are then closed: " +
+			"keep its standbys read-only until 'hanse wait --timeout 2m' has succeeded"}
 	case was.Active == "" || now.Paused:
 	case now.Active == "":
 		return []string{fmt.Sprintf("removes the active cluster %s: other clusters can now get the service's requests", was.Active)}

@@ -32,7 +32,10 @@ func TestOnlyASwitchoverMovesAWriter(t *testing.T) {
 	apply := func(name, entry string) answer {
 		return g.do("lead", http.MethodPost, "/v1/apply", `{"documents":[`+writerPolicy(name, entry)+`]}`)
 	}
-	g.applyDocuments(writerPolicy("db", eu))
+	first := g.applyDocuments(writerPolicy("db", eu)).Results[0].Warnings
+	if !strings.Contains(strings.Join(first, "\n"), "keep its standbys read-only") {
+		t.Errorf("with the first writer, the warnings are %q", first)
+	}
 	apply("db", us).problem(http.StatusConflict, "hanse switchover db --to us")
 	apply("a-db", us).problem(http.StatusConflict, "hanse switchover db --to us")
 	g.do("lead", http.MethodPut, dbPath, writerPolicy("db", us)).problem(http.StatusConflict, "'active: eu'")
