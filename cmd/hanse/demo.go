@@ -56,8 +56,13 @@ cleans up after it.`,
 	}
 	cmd.Flags().StringVar(&envoyPath, "envoy", "", "Envoy binary, 1.38 or newer (default: envoy on PATH, else the one in the deb or rpm package)")
 	cmd.AddCommand(newIncidentCommand(), &cobra.Command{
-		Use: "app", Short: "Run the sample application", Hidden: true, DisableFlagParsing: true,
-		RunE: func(cmd *cobra.Command, args []string) error { return sample.Run(cmd.Context(), args) },
+		Use:   "app",
+		Short: "Run the sample application, as a server or as its client",
+		Long:  "Runs the application of the start pages and of 'hanse demo'. 'hanse demo app --help' lists its flags.",
+		Example: `  hanse demo app --service cart --http 127.0.0.1:8080
+  hanse demo app --poll http://127.0.0.1:8080/`,
+		DisableFlagParsing: true,
+		RunE:               func(cmd *cobra.Command, args []string) error { return sample.Run(cmd.Context(), args) },
 	})
 	return cmd
 }

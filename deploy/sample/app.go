@@ -7,6 +7,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -71,7 +72,9 @@ func Run(ctx context.Context, args []string) error {
 	tcpAddress := flags.String("tcp", "", "address to serve lines on")
 	grpcAddress := flags.String("grpc", "", "address to serve gRPC on")
 	pollURL := flags.String("poll", "", "URL to request every second, instead of serving")
-	if err := flags.Parse(args); err != nil {
+	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	a.failing.Store(int32(*failing))
