@@ -62,7 +62,7 @@ func printBelieved(w io.Writer, held []site.BelievedBundle) {
 	output.Row(w, "TRUST DOMAIN", "SEQUENCE", "BELIEVED", "ROOTS (SHA-256)")
 	for _, b := range held {
 		// The JSON keeps its released value, but a pin is only a fingerprint for the first contact.
-		if b.Belief == "pinned" {
+		if b.Belief == site.BeliefPinned {
 			b.Belief = "direct"
 		}
 		if b.Foreign != nil {

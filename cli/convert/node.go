@@ -8,10 +8,10 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/internal/textfile"
 )
 
 // node is a value of an input object that records whether it was used. An absent value is a node too, and reads as zero.
@@ -205,7 +205,7 @@ func (n *node) say(effect Effect, text string) (Note, bool) {
 	n.said = append(n.said, text)
 	return Note{
 		File: n.of.file, Line: n.of.document.Line(slices.Concat(n.of.within, n.path)...), Object: n.of.String(),
-		Field: strings.ReplaceAll(strings.Join(n.path, "."), ".[", "["), Effect: effect, Text: text,
+		Field: textfile.PathText(n.path), Effect: effect, Text: text,
 	}, true
 }
 

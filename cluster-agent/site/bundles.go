@@ -180,12 +180,15 @@ func (c *Core) ForgetBundle(trustDomain string) error {
 	return nil
 }
 
+// BeliefPinned is the Belief in the cluster's own CA, and in one that an operator has accepted.
+const BeliefPinned = "pinned"
+
 // BelievedBundle is an entry of 'hanse trust list': a trust domain's CA certificates that this site accepts.
 type BelievedBundle struct {
 	TrustDomain string `json:"trustDomain"`
 	Sequence    uint64 `json:"sequence"`
-	// Belief says on whose word: "pinned" (the site's own, or an operator's), "introduced" (two federation nodes agreed) or "sole" (only
-	// one node could be asked).
+	// Belief says on whose word: BeliefPinned, "introduced" (two federation nodes agreed) or "sole" (only one node
+	// could be asked).
 	Belief string `json:"belief"`
 	// Roots are the SHA-256 fingerprints of the root certificates, in hexadecimal.
 	Roots []string `json:"roots"`
@@ -205,7 +208,9 @@ func (c *Core) Believed() []BelievedBundle {
 	defer c.mu.Unlock()
 	out, inForce := []BelievedBundle{}, c.bundlesInForce()
 	for _, e := range c.bundles.Entries() {
-		b := BelievedBundle{TrustDomain: e.Bundle.TrustDomain, Sequence: e.Bundle.Sequence, Belief: "pinned", Next: e.Expected}
+		b := BelievedBundle{
+			TrustDomain: e.Bundle.TrustDomain, Sequence: e.Bundle.Sequence, Belief: BeliefPinned, Next: e.Expected,
+		}
 		b.FormerMember = c.view != nil && !slices.ContainsFunc(inForce, func(one model.Bundle) bool { return one.TrustDomain == b.TrustDomain })
 		if b.FormerMember {
 			m, _ := c.view.ClusterByTrustDomain(b.TrustDomain)

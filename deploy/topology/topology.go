@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// fewestVoters is the smallest number of voters that tolerates the loss of one.
-	fewestVoters = 3
+	// fewestVoters is the smallest number of voters that tolerates the loss of one. One cluster may have them all.
+	fewestVoters = nodename.MostPerCluster
 	// mostVoters bounds the clusters that get a voter, because each further voter slows writes down.
 	mostVoters = 5
 )

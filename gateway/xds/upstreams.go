@@ -152,7 +152,7 @@ func (u upstreamPart) build(b *builder) none {
 type clusterVariant struct {
 	name, sni string
 	from      model.Locality
-	// change, if set, edits the settings of the port's own cluster.
+	// change, if set, edits the variant's copy of the port's own cluster.
 	change func(*clusterv3.Cluster)
 	// pick, if set, selects some of the endpoints.
 	pick func(route.Assignment) route.Assignment

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// mostPerCluster is the number of nodes in the only cluster of a federation.
-const mostPerCluster = 3
+// MostPerCluster is the number of nodes in a cluster that has all voters of a federation.
+const MostPerCluster = 3
 
 // Of returns the name of a cluster's node.
 func Of(cluster string, ordinal int) string { return fmt.Sprintf("%s-%d", cluster, ordinal) }
 
 // Cluster is the inverse of Of. It returns false for a name that 'hanse install' does not give.
 func Cluster(node string) (string, bool) {
-	for ordinal := range mostPerCluster {
+	for ordinal := range MostPerCluster {
 		if cluster, found := strings.CutSuffix(node, Of("", ordinal)); found {
 			return cluster, true
 		}

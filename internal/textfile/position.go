@@ -46,6 +46,9 @@ func (p *position) below(name string) *position {
 	return nil
 }
 
+// PathText returns a path of Document.Line as users read it, as in "items[2].spec".
+func PathText(path []string) string { return strings.ReplaceAll(strings.Join(path, "."), ".[", "[") }
+
 // Line returns the line of a value in the file; if there is no such value, that of the innermost field on the path. A
 // path's elements are names of fields, and "[INDEX]" for items of lists.
 func (d Document) Line(path ...string) int {
