@@ -132,12 +132,11 @@ func (m *manifests) read(text string) error {
 
 func (m *manifests) add(document textfile.Document) error {
 	outcome, err := inject.Manifest(document.Content, m.config)
+	if item, ok := errors.AsType[*inject.ManifestError](err); ok && len(item.Path) > 0 {
+		return fmt.Errorf("line %d: %s: %w", document.Line(item.Path...), textfile.PathText(item.Path), err)
+	}
 	if err != nil {
-		var path []string
-		if failure, ok := errors.AsType[*inject.ManifestError](err); ok {
-			path = failure.Path
-		}
-		return fmt.Errorf("line %d: %w", document.Line(path...), err)
+		return fmt.Errorf("line %d: %w", document.Line(), err)
 	}
 	m.injected, m.warnings = m.injected+outcome.Injected, append(m.warnings, outcome.Skipped...)
 	text := []byte(document.Text)

@@ -12,8 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
-
-	"github.com/hanse-mesh/hanse/internal/textfile"
 )
 
 // templates has the path of the pod or pod template in each kind of workload.
@@ -42,12 +40,7 @@ type ManifestError struct {
 	Err  error
 }
 
-func (e *ManifestError) Error() string {
-	if len(e.Path) == 0 {
-		return e.Err.Error()
-	}
-	return textfile.PathText(e.Path) + ": " + e.Err.Error()
-}
+func (e *ManifestError) Error() string { return e.Err.Error() }
 
 func (e *ManifestError) Unwrap() error { return e.Err }
 

@@ -2,6 +2,8 @@ package inject
 
 import (
 	"encoding/json"
+	"errors"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -17,7 +19,9 @@ func TestWorkloadsAreFoundInEveryList(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &content); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Manifest(content, Config{}); err == nil || !strings.Contains(err.Error(), "]: Deployment ") {
+		_, err := Manifest(content, Config{})
+		item, ok := errors.AsType[*ManifestError](err)
+		if !ok || !slices.Contains(item.Path, "[0]") || !strings.HasPrefix(err.Error(), "Deployment ") {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
