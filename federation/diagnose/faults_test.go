@@ -253,6 +253,12 @@ var faults = map[string]fault{
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemRemovalKept, Subject: "cluster/us"}))),
 		Error, "removal-undone", "cluster/us", []string{"blocked by cluster eu", "hanse leave"}, 0,
 	},
+	"a switchover that a restore has undone": {
+		with(cluster("eu", reports(model.SiteProblem{
+			Code: model.ProblemSwitchoverUndone, Subject: "FailoverPolicy/db", Text: "names a former writer",
+		}))),
+		Error, "switchover-undone", "FailoverPolicy/db", []string{"former writer", "hanse switchover"}, 0,
+	},
 	"a node with an older state": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemStateOlder, Subject: "cluster/eu", Text: "its node has an older state"}))),
 		Error, "state-older", "cluster/eu", []string{"--from-copy"}, 0,
