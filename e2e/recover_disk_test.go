@@ -30,15 +30,16 @@ func TestARecoveryOnAFullDiskCanBeRepeated(t *testing.T) {
 
 	ballast := filepath.Join(left.dir, "ballast")
 	fill(t, ballast)
-	f.recover(left.dir, exitFailure, "no space left on device", "--yes", "--others-are-gone")
+	flags := []string{"--yes", "--others-are-gone", "--keep-tokens=*"}
+	f.recover(left.dir, exitFailure, "no space left on device", flags...)
 	if err := os.Truncate(ballast, sizeOf(t, ballast)-4<<20); err != nil {
 		t.Fatal(err)
 	}
-	f.recover(left.dir, exitFailure, "free space", "--yes", "--others-are-gone")
+	f.recover(left.dir, exitFailure, "free space", flags...)
 	if err := errors.Join(os.Remove(ballast), syscall.Mount("", left.dir, "", syscall.MS_REMOUNT, largeDisk)); err != nil {
 		t.Fatal(err)
 	}
-	f.recover(left.dir, exitOK, "", "--yes", "--others-are-gone", "--keep-tokens=*")
+	f.recover(left.dir, exitOK, "", flags...)
 	f.start(left)
 	f.waitReady(ctx, left)
 	var kept rest.ExportRule

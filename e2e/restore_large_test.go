@@ -52,7 +52,7 @@ func TestRestoreOfALargeFederation(t *testing.T) {
 		}
 	}
 	begun = time.Now()
-	f.operate("snapshot", "restore", file, "--yes", "-o", "name")
+	f.operate("snapshot", "restore", file, "--yes", "--readmit", "-o", "name")
 	restored := time.Since(begun)
 	f.holds(ctx, policies, clusters)
 
