@@ -78,7 +78,9 @@ func (f Facts) Serves(c model.ClusterName) bool {
 // Undone reports whether agents follow a later version of the policy, which a recovery has lost.
 func (f Facts) Undone() bool {
 	subject := model.PolicySubject(string(policy.KindFailoverPolicy), f.Policy.Name)
-	isUndone := func(p model.SiteProblem) bool { return p.Code == model.ProblemSwitchoverUndone && p.Subject == subject }
+	isUndone := func(p model.SiteProblem) bool {
+		return p.Code == model.ProblemSwitchoverUndone && p.Subject == subject
+	}
 	return slices.ContainsFunc(f.Clusters, func(c view.Cluster) bool {
 		return c.Status != nil && slices.ContainsFunc(c.Status.Problems, isUndone)
 	})
