@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -97,6 +98,8 @@ func (a *agentParts) runMember(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	siteListener = onceCloseListener{siteListener, sync.OnceValue(siteListener.Close)}
+	defer func() { _ = siteListener.Close() }()
 	a.registry.MustRegister(a.known)
 	return run.Group(ctx,
 		func(ctx context.Context) error {
@@ -106,6 +109,15 @@ func (a *agentParts) runMember(ctx context.Context) error {
 		func(ctx context.Context) error { return a.live(ctx, siteListener) },
 	)
 }
+
+// onceCloseListener is a listener whose every Close returns only when the port is free. With a plain one, Accept and a
+// second Close may return before the first Close has, and an agent that starts again would find its own port in use.
+type onceCloseListener struct {
+	net.Listener
+	close func() error
+}
+
+func (l onceCloseListener) Close() error { return l.close() }
 
 // live runs the agent while it holds the lease, and on standby until then.
 func (a *agentParts) live(ctx context.Context, siteListener net.Listener) error {
