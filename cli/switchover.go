@@ -120,18 +120,22 @@ func (s *switching) run(ctx context.Context, name string) ([]switchover.Doubt, e
 		return nil, err
 	}
 	former := s.Order().Active
-	// After a recovery, another cluster than the stored one may be serving.
-	moves := !s.pause && (s.to != former || s.Undone())
 	s.to = cmp.Or(s.to, former)
-	if moves {
-		// The first round changes nothing, so that a switchover that cannot finish causes no outage.
-		for _, paused := range slices.Compact([]bool{s.Order().Paused || s.force, true}) {
-			if doubts, err := s.step(ctx, former, paused, s.Serves); err != nil || len(doubts) > 0 && !s.force {
-				return doubts, err
-			}
+	all := func(model.ClusterName) bool { return true }
+	if s.to == former {
+		doubts, err := s.step(ctx, s.to, s.pause, all)
+		// After a recovery, another cluster may be serving. Agents can say so only once they have the recovered state.
+		if err != nil || s.pause || !switchover.Undone(name, s.Clusters) {
+			return doubts, err
 		}
 	}
-	return s.step(ctx, s.to, s.pause, func(model.ClusterName) bool { return true })
+	// The first round changes nothing, so that a switchover that cannot finish causes no outage.
+	for _, paused := range slices.Compact([]bool{s.Order().Paused || s.force, true}) {
+		if doubts, err := s.step(ctx, former, paused, s.Serves); err != nil || len(doubts) > 0 && !s.force {
+			return doubts, err
+		}
+	}
+	return s.step(ctx, s.to, false, all)
 }
 
 // step writes the policy, and waits for some clusters. It does not wait for agents that cannot be reached.

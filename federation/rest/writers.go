@@ -1,12 +1,14 @@
 package rest
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/change/switchover"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
@@ -23,6 +25,11 @@ func (s *service) keepsWriter(v *state.View, d policy.Document, switching bool) 
 	if switching && fenceOf(held).Paused {
 		return nil
 	}
+	if !now.Paused && s.endsKeptSwitchover(v, held, d) {
+		const format = "a recovery has undone the last switchover of FailoverPolicy %s, and agents still follow it: " +
+			"run 'hanse switchover %[1]s --to CLUSTER' before any other change"
+		return huma.Error409Conflict(fmt.Sprintf(format, d.Name()))
+	}
 	for _, e := range s.monitor.Policies(v).About(policy.KindFailoverPolicy, d.Targets()[0]) {
 		// A conflict that is stored already must not block the writes that may resolve it.
 		if !shareService(e.Document, d) || e.Name() != d.Name() && shareService(e.Document, held) {
@@ -36,6 +43,17 @@ func (s *service) keepsWriter(v *state.View, d policy.Document, switching bool) 
 		}
 	}
 	return nil
+}
+
+// endsKeptSwitchover reports whether a write would replace the later version of a policy that agents have kept through
+// a recovery. Any change does so, and would make the former writer active without a pause.
+func (s *service) endsKeptSwitchover(v *state.View, held, d policy.Document) bool {
+	if fenceOf(held).Active == "" {
+		return false
+	}
+	was, _ := held.CanonicalJSON()
+	now, _ := d.CanonicalJSON()
+	return !bytes.Equal(was, now) && switchover.Undone(d.Name(), s.monitor.View(v).Clusters())
 }
 
 // movedWriters returns the names of the policies, in either state, that differ about a service's single writer.

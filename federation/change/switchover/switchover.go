@@ -75,14 +75,15 @@ func (f Facts) Serves(c model.ClusterName) bool {
 	return string(c) == f.Order().Active || f.offers(c) || slices.ContainsFunc(f.Doubts(), func(d Doubt) bool { return d.Cluster == c })
 }
 
-// Undone reports whether agents follow a later version of the policy, which a recovery has lost.
-func (f Facts) Undone() bool {
-	subject := model.PolicySubject(string(policy.KindFailoverPolicy), f.Policy.Name)
+// Undone reports whether agents follow a later version of a FailoverPolicy, which a recovery has lost. A stale status
+// does not count: that of a lost cluster would outlast every switchover.
+func Undone(name string, clusters []view.Cluster) bool {
+	subject := model.PolicySubject(string(policy.KindFailoverPolicy), name)
 	isUndone := func(p model.SiteProblem) bool {
 		return p.Code == model.ProblemSwitchoverUndone && p.Subject == subject
 	}
-	return slices.ContainsFunc(f.Clusters, func(c view.Cluster) bool {
-		return c.Status != nil && slices.ContainsFunc(c.Status.Problems, isUndone)
+	return slices.ContainsFunc(clusters, func(c view.Cluster) bool {
+		return c.Status != nil && !c.Feed.Stale && slices.ContainsFunc(c.Status.Problems, isUndone)
 	})
 }
 
