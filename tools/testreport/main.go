@@ -16,8 +16,9 @@ import (
 	"time"
 )
 
-// repeatedLines is the number of a failed test's last lines that are repeated at the end.
-const repeatedLines = 20
+// repeatedLines is the number of a failed test's last lines that are repeated at the end. Half of them hold the whole
+// tail of one process's log, whose last line may be the reason for its exit.
+const repeatedLines = 32
 
 type report struct {
 	out, skips io.Writer
