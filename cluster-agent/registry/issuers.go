@@ -101,7 +101,7 @@ func (s *Site) Issued(keyID []byte) (out Issued) {
 			continue
 		}
 		out.Proxies++
-		if e.report.issuer == string(keyID) || s.formerIssuers == nil {
+		if e.report.issuer == string(keyID) {
 			out.Renewed++
 		}
 	}

@@ -124,3 +124,15 @@ func TestProxiesWithACurrentCertificateAreNotQueued(t *testing.T) {
 		}
 	})
 }
+
+// The CA signs with a new key a moment before FollowCA tells the site of it.
+func TestOnlyProxiesWithTheNewKeyCountAsRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newRotatingSite(t)
+		s.connect(2, "former")
+		s.connect(1, "new")
+		if got := s.Issued([]byte("new")); got.Proxies != 3 || got.Renewed != 1 {
+			t.Errorf("%d of %d proxies count as renewed, want 1 of 3", got.Renewed, got.Proxies)
+		}
+	})
+}

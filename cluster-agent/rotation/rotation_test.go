@@ -264,3 +264,13 @@ func TestCompromisedKeyProvesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestProxiesNeedToRenewOnlyAfterARotation(t *testing.T) {
+	w := newWorld(t)
+	w.issued.Proxies = 2
+	before := w.Status().Renewed
+	w.rotate()
+	if after := w.Status().Renewed; before != 2 || after != 0 {
+		t.Errorf("of two proxies that report no issuer, %d count as renewed, and %d after a rotation", before, after)
+	}
+}

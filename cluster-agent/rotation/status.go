@@ -15,6 +15,10 @@ const patience = 30 * time.Minute
 func (r *Rotator) Status() model.CAStatus {
 	keys := r.cfg.Signer.Keyring()
 	s, issued := keys.Status(), r.cfg.Site.Issued(keys.Active.Certificate().SubjectKeyId)
+	if len(keys.Former) == 0 {
+		// There is no other key to renew from, also for a proxy that has not reported its certificate yet.
+		issued.Renewed = issued.Proxies
+	}
 	s.Proxies, s.Renewed, s.RotatesAt, s.Waiting = issued.Proxies, issued.Renewed, r.scheduled(keys, r.cfg.Site.CAView()), r.told.Load().waiting
 	_, s.Problem = r.problem(keys)
 	return s
