@@ -63,7 +63,7 @@ func (s *service) commitUpgrade(ctx context.Context, in *struct {
 		func(name string) model.ClusterName { return model.ClusterName(name) })
 	for _, name := range excluded {
 		if _, member := at.State.Clusters[name]; !member {
-			return nil, huma.Error400BadRequest(fmt.Sprintf(
+			return nil, huma.Error422UnprocessableEntity(fmt.Sprintf(
 				"cannot exclude %.80q: 'hanse cluster list' shows the members", name))
 		}
 	}

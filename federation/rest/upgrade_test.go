@@ -47,7 +47,7 @@ func TestTheCommitWaitsForAgents(t *testing.T) {
 	g.apply(state.RemoveCluster{Name: "eu"})
 	commit("?dryRun=true").problem(http.StatusConflict, "in ap, us, the agent is not responding")
 	commit("?excludeClusters=us").problem(http.StatusConflict, "in ap, the agent is not responding")
-	commit("?excludeClusters=ap,us,uss").problem(http.StatusBadRequest, "uss")
+	commit("?excludeClusters=ap,us,uss").problem(http.StatusUnprocessableEntity, "uss")
 	if got := g.state.View().CommandVersion(); got != model.PreviousVersion {
 		t.Fatalf("a rejected request has committed to version %d", got)
 	}
