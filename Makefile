@@ -263,9 +263,10 @@ kube-image: build #: Give the clusters of kube-up the current hanse binary, and 
 kube-down: #: Stop the clusters of kube-up
 	@pid=$$(cat $(KUBE_DIR)/pid 2>/dev/null) && kill $$pid && while kill -0 $$pid 2>/dev/null; do sleep 0.2; done; rm -f $(KUBE_DIR)/pid
 
+# Nodes fetch the URLs that the fuzzer writes into policies, so they run in a network namespace with loopback only.
 fuzz: build #: Fuzz the REST API of three nodes by its OpenAPI document (EXAMPLES=10 for each operation and phase)
 	@tool="$$(deploy/scripts/schemathesis.sh)" && HANSE_SCHEMATHESIS="$$tool" HANSE_FUZZ_EXAMPLES="$(EXAMPLES)" HANSE_BINARY="$(CURDIR)/$(BIN)" \
-	$(LOUD) -tags e2e -run 'TestFuzz$$' ./e2e
+	$(LOUD) -exec "unshare --map-root-user --net sh -c 'ip link set lo up && exec \"\$$@\"' sh" -tags e2e -run 'TestFuzz$$' ./e2e
 
 sim: #: Simulate more federations than make test-scenarios does, and find the injected defects (SEEDS=100000, FIRST=1)
 	@$(LOUD) ./e2e/sim -timeout 0 -run 'TestSeeds$$|TestDefectsAreFound|TestAChangeReachesEveryNode' -seeds $(or $(SEEDS),10000) -first $(or $(FIRST),1)
