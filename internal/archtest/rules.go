@@ -124,7 +124,7 @@ var rules = []rule{
 		"federation/catalog", "federation/diagnose", "federation/graph", "federation/graph/history",
 		"federation/overview",
 		"federation/rollout", "federation/change/drain", "federation/change/simulate", "federation/state",
-		"federation/tracing",
+		"federation/tracing", "federation/change/switchover",
 		"trust/bundle", "trust/authz", "trust/foreign", "trust/jwt", "trust/token", "gateway/explain", "gateway/tap",
 		"internal/...", "federation/change/impact", "federation/scope",
 	}},
