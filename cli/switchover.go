@@ -122,10 +122,13 @@ func (s *switching) run(ctx context.Context, name string) ([]switchover.Doubt, e
 	former := s.Order().Active
 	s.to = cmp.Or(s.to, former)
 	all := func(model.ClusterName) bool { return true }
+	if s.to == former && (s.pause || s.Order().Paused) {
+		return s.step(ctx, s.to, s.pause, all)
+	}
 	if s.to == former {
-		doubts, err := s.step(ctx, s.to, s.pause, all)
-		// After a recovery, another cluster may be serving. Agents can say so only once they have the recovered state.
-		if err != nil || s.pause || !switchover.Undone(name, s.Clusters) {
+		// This writes nothing. After a recovery, another cluster may be serving, and agents can say so only once they
+		// have the recovered state.
+		if doubts, err := s.step(ctx, s.to, false, all); err != nil || !switchover.Undone(name, s.Clusters) {
 			return doubts, err
 		}
 	}
