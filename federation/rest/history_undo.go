@@ -48,6 +48,10 @@ func (s *service) undo(ctx context.Context, index uint64, dryRun bool) (Applied,
 		return out, nil
 	}
 	for _, e := range c.Edits {
+		before, _ := versionsOf(e)
+		if err := s.keepsSwitchover(v, before); err != nil {
+			return Applied{}, err
+		}
 		result := resultOf(e.Ref, v.Object(e.Ref), e.Before).applicable()
 		switch {
 		case result.Action == ActionDeleted:

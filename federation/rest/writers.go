@@ -25,10 +25,8 @@ func (s *service) keepsWriter(v *state.View, d policy.Document, switching bool) 
 	if switching && fenceOf(held).Paused {
 		return nil
 	}
-	if !now.Paused && s.endsKeptSwitchover(v, held, d) {
-		const format = "a recovery has undone the last switchover of FailoverPolicy %s, and agents still follow it: " +
-			"run 'hanse switchover %[1]s --to CLUSTER' before any other change"
-		return huma.Error409Conflict(fmt.Sprintf(format, d.Name()))
+	if err := s.keepsSwitchover(v, d); err != nil {
+		return err
 	}
 	for _, e := range s.monitor.Policies(v).About(policy.KindFailoverPolicy, d.Targets()[0]) {
 		// A conflict that is stored already must not block the writes that may resolve it.
@@ -45,15 +43,21 @@ func (s *service) keepsWriter(v *state.View, d policy.Document, switching bool) 
 	return nil
 }
 
-// endsKeptSwitchover reports whether a write would replace the later version of a policy that agents have kept through
-// a recovery. Any change does so, and would make the former writer active without a pause.
-func (s *service) endsKeptSwitchover(v *state.View, held, d policy.Document) bool {
-	if fenceOf(held).Active == "" {
-		return false
+// keepsSwitchover returns an error if a policy would replace the later version that agents have kept through a
+// recovery. Any change does so, and would make the former writer active without a pause.
+func (s *service) keepsSwitchover(v *state.View, d policy.Document) error {
+	held, _ := v.Policy(model.Ref{Kind: string(d.Kind), Name: d.Name()})
+	if fence := fenceOf(d); fence.Active == "" || fence.Paused || fenceOf(held).Active == "" {
+		return nil
 	}
 	was, _ := held.CanonicalJSON()
 	now, _ := d.CanonicalJSON()
-	return !bytes.Equal(was, now) && switchover.Undone(d.Name(), s.monitor.View(v).Clusters())
+	if bytes.Equal(was, now) || !switchover.Undone(d.Name(), s.monitor.View(v).Clusters()) {
+		return nil
+	}
+	const format = "a recovery has undone the last switchover of FailoverPolicy %s, and agents still follow it: " +
+		"run 'hanse switchover %[1]s --to CLUSTER' before any other change"
+	return huma.Error409Conflict(fmt.Sprintf(format, d.Name()))
 }
 
 // movedWriters returns the names of the policies, in either state, that differ about a service's single writer.

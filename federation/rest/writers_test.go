@@ -60,7 +60,8 @@ func TestOnlyAPauseReplacesASwitchoverThatAgentsHaveKept(t *testing.T) {
 	g := newGroup(t)
 	stored := writerPolicy("db", `"active":"eu"`)
 	edited := strings.Replace(stored, `["db"]`, `["db","db-admin"]`, 1)
-	g.applyDocuments(stored)
+	g.applyDocuments(edited)
+	lastEdit := g.applyDocuments(stored)
 	var status model.SiteStatus
 	status.SetProblems([]model.SiteProblem{{Code: model.ProblemSwitchoverUndone, Subject: "FailoverPolicy/db"}})
 	publish(g, joined(g, "us", 1), g.clock.Now(), model.Record{Status: &status})
@@ -68,6 +69,7 @@ func TestOnlyAPauseReplacesASwitchoverThatAgentsHaveKept(t *testing.T) {
 	const remedy = "hanse switchover db --to CLUSTER"
 	g.do("lead", http.MethodPost, "/v1/apply", `{"documents":[`+edited+`]}`).problem(http.StatusConflict, remedy)
 	g.do("lead", http.MethodPut, dbPath, edited).problem(http.StatusConflict, remedy)
+	g.undo(lastEdit.Index).problem(http.StatusConflict, remedy)
 	g.applyDocuments(stored)
 	g.switchWriter(`"active":"eu","paused":true`).ok(http.StatusOK, nil)
 	g.switchWriter(`"active":"us"`).ok(http.StatusOK, nil)
