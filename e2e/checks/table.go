@@ -86,6 +86,7 @@ var suites = []suite{
 	},
 	{
 		target: "fuzz",
+		needs:  "User namespaces; `iproute2`",
 		paths:  "api/openapi.json federation/rest e2e/fuzz_test.go deploy/scripts/schemathesis*",
 		recipe: true,
 		long:   once,
