@@ -58,7 +58,8 @@ func TestBookinfo(t *testing.T) {
 	b.run(t, b.application)
 	must(t, b.awaitRollouts(b.first))
 	b.page, b.reviews = b.podWith(t, "app=productpage"), b.podWith(t, "app=reviews,version=v2")
-	empty := t.TempDir()
+	empty := filepath.Join(t.TempDir(), "empty.yaml")
+	must(t, os.WriteFile(empty, []byte("[]"), 0o600))
 	t.Cleanup(func() {
 		_, err := world.lab.Federation.CLI(world.ctx, "apply", "--set=bookinfo", "--prune", "--yes", "-f", empty)
 		must(t, err)
