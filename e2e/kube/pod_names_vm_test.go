@@ -21,7 +21,9 @@ type vmSite struct {
 }
 
 func (n namedPods) joinVM(t *testing.T) vmSite {
-	vm, err := world.lab.StartVM(n.ctx, "vm-"+n.namespace)
+	// The lab's agents would refuse a new CA under the name of an earlier test's site.
+	name := "vm-" + n.namespace
+	vm, err := world.lab.StartVM(n.ctx, name)
 	must(t, err)
 	t.Cleanup(vm.Close)
 	dir, err := local.NewFolder("hanse-vm-")
@@ -36,7 +38,7 @@ func (n namedPods) joinVM(t *testing.T) vmSite {
 			t.Log(f.LastOutput())
 		}
 	})
-	v := vmSite{site: vm.Site("dc"), files: f.Data("files")}
+	v := vmSite{site: vm.Site(name), files: f.Data("files")}
 	private, err := suite.PrivateFiles(v.files, "127.0.0.1 localhost\n")
 	must(t, err)
 	v.Federation, err = suite.Wrapped(f.On(vm.Host), "private", private)
