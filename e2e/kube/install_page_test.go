@@ -98,5 +98,8 @@ func TestInstallByTheStartPage(t *testing.T) {
 	r.until(t, outsiderLog, "failed: .*403")
 	r.once(t, "hanse delete authorizationpolicy/shop-only --yes")
 	r.until(t, outsiderLog, "responded to a client without an identity")
+	// The next test's installation would wait for the sample's sidecars.
+	r.once(t, "for c in eu us ap; do kubectl --context $c delete namespace shop; done")
+	r.once(t, "kubectl --context us delete pod outsider")
 	r.once(t, "hanse uninstall --contexts eu,us,ap --yes")
 }
